@@ -186,7 +186,7 @@ const (
 	// StatusNone: the shard has no record of the ID and will never have one, because the ID is
 	// below the client's low-water mark.
 	StatusNone Status = iota + 1
-	// StatusYes: prepared. The vote is yes and is final.
+	// StatusYes: prepared. The vote is yes. Only the coordinator can take it back.
 	StatusYes
 	// StatusNo: validation failed, so the vote is no. Key is the key that caused it.
 	StatusNo
@@ -253,6 +253,10 @@ type TxnReply struct {
 	Saves wire.Duration
 	// Hot is a key that a Prepare writes, and that several transactions want to write at a time.
 	Hot []byte
+	// Stranded: the transaction that has locked Key waits for the shard Awaits, which does not
+	// serve (with Blocked).
+	Stranded bool
+	Awaits   wire.GroupID
 }
 
 // EarlyReply is what a leader says about a proposal when the log has its entry, and before the
@@ -308,13 +312,18 @@ const (
 	ReasonDenied
 	// ReasonQueued: the request waits for its turn, and its answer follows. Back off.
 	ReasonQueued
+	// ReasonLocked: the request waits for the locks of another transaction, and its answer follows.
+	// Back off.
+	ReasonLocked
+	// ReasonStranded: the same, but that transaction waits for Shard, which does not serve.
+	ReasonStranded
 	// Reasons is higher than the reasons before ReasonDenied. It is the length of exported arrays,
 	// so it cannot grow.
 	Reasons = ReasonDenied
 )
 
 var reasonNames = [...]string{"", "not the leader", "leader not ready", "overloaded", "waited too long for another transaction", "wrong shard", "too large", "malformed", "too old", "clock was ahead", "unproven", "out of memory",
-	"closed: start all nodes of the shard; if that does not help, run `anode recover` on one of them", "denied", "older transactions go first"}
+	"closed: start all nodes of the shard; if that does not help, run `anode recover` on one of them", "denied", "older transactions go first", "a key is locked", "it does not serve"}
 
 func (r Reason) String() string {
 	if int(r) < len(reasonNames) && r > 0 {

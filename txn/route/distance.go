@@ -41,12 +41,16 @@ type stopwatch struct {
 
 // expected returns how much longer than Retry the answer to a request may take.
 func (s *Sender) expected(r *Request) wire.Duration {
-	l := r.latency()
-	usual := max(min(max(l.estimate.Smoothed(), l.suspected), s.cfg.RetryMax), s.Congestion())
+	usual := s.usual(r.latency())
 	if r.Held {
 		return max(usual, s.diskTime(r.Group))
 	}
 	return usual
+}
+
+// usual returns how long the answers of one class take at present.
+func (s *Sender) usual(l *latency) wire.Duration {
+	return max(min(max(l.estimate.Smoothed(), l.suspected), s.cfg.RetryMax), s.Congestion())
 }
 
 // diskTime returns how long a request may take whose answer waits for the disks of a group. On a

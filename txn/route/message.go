@@ -38,6 +38,13 @@ type Cause struct {
 	Detail string
 }
 
+// Stranded returns the cause of a request that has met a lock at one group, whose transaction waits
+// for another group that does not serve.
+func Stranded(at, awaits wire.GroupID) Cause {
+	detail := fmt.Sprintf("a transaction that waits for it has locked a key at shard %d", uint32(at))
+	return Cause{Group: awaits, Reason: txn.ReasonStranded, Detail: detail}
+}
+
 func (c Cause) String() string {
 	var what string
 	switch {

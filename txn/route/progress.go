@@ -19,6 +19,7 @@ type progress struct {
 	// probeAt is when the next request may be repeated that is not one of the newest.
 	probeAt wire.Time
 	latency latency
+	stall   stall
 }
 
 func (r *Request) progress() *progress {

@@ -61,6 +61,12 @@ func (r *Request) Outstanding() int { return r.outstanding }
 
 // Answered records that a replica has processed the request, which only a leader does.
 func (r *Request) Answered(now wire.Time, by wire.ReplicaID) {
+	r.reached(now)
+	r.foundLeader(now, by)
+}
+
+// foundLeader records that a replica has answered as the leader, even if it does not serve yet.
+func (r *Request) foundLeader(now wire.Time, by wire.ReplicaID) {
 	r.Group.served(now, r, by)
 	if p := r.progress(); by == r.Group.leader && r.rank > p.answered {
 		p.answered, p.answeredAt = r.rank, now
@@ -98,6 +104,10 @@ func (r *Request) countRefusal(by wire.ReplicaID) {
 // explain what is wrong at the leader.
 func (r *Request) setCause(c Cause) {
 	if c.Reason == txn.ReasonNotLeader && c.Detail == "" && r.Cause.Reason != 0 {
+		return
+	}
+	// The leader ends a wait without a word about the lock, and the next copy waits for it again.
+	if c.Reason == txn.ReasonWaited && c.Detail == "" && (r.Cause.Reason == txn.ReasonLocked || r.Cause.Reason == txn.ReasonStranded) {
 		return
 	}
 	r.Cause = c

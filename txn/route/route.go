@@ -131,6 +131,7 @@ func (s *Sender) add(now wire.Time, r *Request) {
 	s.number++
 	p := r.progress()
 	p.sent++
+	p.stall.open++
 	r.number, r.rank, r.sentAfter = s.number, p.sent, p.sent
 	if r.inGroup = len(r.Group.requests); r.inGroup == 0 {
 		r.Group.stuckSince = now
@@ -143,6 +144,7 @@ func (s *Sender) add(now wire.Time, r *Request) {
 // Stop forgets a request, because it is answered or its answer is no longer needed.
 func (s *Sender) Stop(r *Request) {
 	s.timers.remove(r.timer)
+	r.progress().stall.open--
 	rest := r.Group.requests
 	last := len(rest) - 1
 	rest[r.inGroup] = rest[last]
@@ -244,6 +246,7 @@ func (s *Sender) Tick(now wire.Time) {
 		if !r.postponed {
 			s.Stats.Overdue++
 			r.Cause = Cause{Group: r.Group.ID, Silent: true}
+			r.missed(now)
 			r.tries++
 			r.timeOut(now)
 			r.Group.streamed.timedOut(now, r)
@@ -278,6 +281,9 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 	if s.cfg.Epoch != nil && cause.Detail == txn.MembersChanged {
 		cause.Detail = ""
 	}
+	if why.Reason == txn.ReasonStranded {
+		cause = Stranded(r.Group.ID, wire.GroupID(why.Shard))
+	}
 	r.setCause(cause)
 	if why.Reason != txn.ReasonNotLeader { // a follower may not know yet
 		r.Group.lost = why.Reason == txn.ReasonDataLoss
@@ -285,7 +291,12 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 	}
 	switch why.Reason {
 	case txn.ReasonNotLeader, txn.ReasonDataLoss, txn.ReasonNotReady:
+		r.missed(now)
 		s.findLeader(now, r, by, why)
+		return true
+	}
+	r.reached(now)
+	switch why.Reason {
 	case txn.ReasonWaited:
 		r.Group.heard(now, by)
 		if r.Held {
@@ -296,7 +307,7 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 	case txn.ReasonWrongShard, txn.ReasonTooLarge, txn.ReasonMalformed, txn.ReasonTooOld, txn.ReasonClock, txn.ReasonOutOfMemory, txn.ReasonDenied:
 		r.Group.heard(now, by)
 		return false
-	case txn.ReasonQueued:
+	case txn.ReasonQueued, txn.ReasonLocked, txn.ReasonStranded:
 		r.Group.served(now, r, by)
 		r.tries = max(r.tries, queuedTries)
 		s.BackOff(now, r)
@@ -394,7 +405,7 @@ func (s *Sender) notReady(now wire.Time, r *Request, from wire.ReplicaID, v wire
 	if v < r.Group.view || r.tries >= maxNotReady {
 		r.Group.avoid(from)
 	} else {
-		r.Answered(now, from)
+		r.foundLeader(now, from)
 	}
 	s.delay(now, r, s.backoff(r.tries)/notReadyDivisor)
 	r.tries++

@@ -1,0 +1,64 @@
+package route
+
+import "github.com/anodekv/anode/paxos/wire"
+
+// A group stalls when a request has missed its time, or has found no leader that serves. The stall
+// ends with the leader's next word about any request of the same class. So a leader that is busy
+// does not stall, and neither does one that says why a request waits.
+
+// stall is the state of one class of requests to a group.
+type stall struct {
+	// open counts the unanswered requests. Without any, nobody would notice the end of the stall.
+	open  int
+	lasts bool
+	since wire.Time
+	cause Cause // of the last request that has failed
+}
+
+// missed records that a request has not reached a leader that serves.
+func (r *Request) missed(now wire.Time) {
+	s := &r.progress().stall
+	if !s.lasts {
+		s.lasts, s.since = true, now
+	}
+	s.cause = r.Cause
+}
+
+// reached records that a leader that serves has said something about a request.
+func (r *Request) reached(now wire.Time) {
+	r.progress().stall.lasts = false
+	r.Group.servedAt = now
+}
+
+// Stalls reports whether the group of a request stalls. It also returns when the answer would have
+// come if the group had served the request at the start of the stall.
+func (s *Sender) Stalls(r *Request) (usual wire.Time, stalls bool) {
+	stall := &r.progress().stall
+	return max(stall.since, r.begun).Add(s.expected(r) + r.Wait + r.carryTime()), stall.lasts
+}
+
+// StalledCommands reports whether the commands to a group have stalled for patience and their
+// usual latency, and why.
+func (s *Sender) StalledCommands(now wire.Time, g *Group, patience wire.Duration) (Cause, bool) {
+	return s.stalled(now, &g.commands, patience)
+}
+
+// StalledReads is [Sender.StalledCommands] for reads.
+func (s *Sender) StalledReads(now wire.Time, g *Group, patience wire.Duration) (Cause, bool) {
+	return s.stalled(now, &g.reads, patience)
+}
+
+func (s *Sender) stalled(now wire.Time, p *progress, patience wire.Duration) (Cause, bool) {
+	stall := &p.stall
+	return stall.cause, stall.lasts && stall.open > 0 && now.Sub(stall.since) >= patience+s.usual(&p.latency)
+}
+
+// JustServed reports whether a group has served this sender within the time of a retransmission
+// and a further margin.
+func (s *Sender) JustServed(now wire.Time, g *Group, margin wire.Duration) bool {
+	stall := &g.commands.stall
+	if stall.lasts && stall.open > 0 {
+		return false
+	}
+	return now.Sub(g.servedAt) <= s.cfg.Retry+2*s.usual(&g.commands.latency)+margin
+}
