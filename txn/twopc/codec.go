@@ -24,7 +24,8 @@ func (h *SecretHashes) fields(c coder.Coder) []byte {
 }
 
 func (p *Prepare) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(8, len(p.Parts) > 0, p.Credential != 0, p.Ownership != 0, p.Turn != 0, p.Unfinished != 0, p.Last != 0, p.Awaited)
+	optional := c.StructWithOptional(8, len(p.Parts) > 0, p.Credential != 0, p.Ownership != 0, p.Turn != 0, p.Unfinished != 0, p.Last != 0, p.Awaited,
+		p.Withdrawal != SecretHash{})
 	coder.With(&c, &p.ID, txn.AppendID, txn.DecodeID)
 	coder.Uint(&c, &p.LowWater)
 	coder.List(&c, &p.Members, (*Member).fields)
@@ -54,6 +55,9 @@ func (p *Prepare) fields(c coder.Coder) []byte {
 	if optional > 6 {
 		c.Bool(&p.Awaited)
 	}
+	if optional > 7 {
+		c.Fixed(p.Withdrawal[:])
+	}
 	return c.End()
 }
 
@@ -64,6 +68,29 @@ func (m *Commit) fields(c coder.Coder) []byte {
 	c.Fixed(m.Secret[:])
 	if optional > 0 {
 		coder.Uint(&c, &m.Credential)
+	}
+	return c.End()
+}
+
+func (m *Resolve) fields(c coder.Coder) []byte {
+	optional := c.StructWithOptional(3, m.Credential != 0, m.Ownership != 0, m.Undecidable, m.Bind, m.Withdraw != Secret{})
+	coder.With(&c, &m.ID, txn.AppendID, txn.DecodeID)
+	coder.Uint(&c, &m.Session)
+	c.Bool(&m.Freeze)
+	if optional > 0 {
+		coder.Uint(&c, &m.Credential)
+	}
+	if optional > 1 {
+		coder.Uint(&c, &m.Ownership)
+	}
+	if optional > 2 {
+		c.Bool(&m.Undecidable)
+	}
+	if optional > 3 {
+		c.Bool(&m.Bind)
+	}
+	if optional > 4 {
+		c.Fixed(m.Withdraw[:])
 	}
 	return c.End()
 }

@@ -11,11 +11,24 @@
 // have voted yes, the transaction is committed. The coordinator reports that to its caller and then
 // sends a [Commit] to all participants. If one has voted no, it sends an [Abort].
 //
-// There is no decision log. A yes-vote is never withdrawn, so whoever knows all votes knows the
-// outcome.
+// There is no decision log. The votes determine the outcome.
 //
 // The shard of a hot key gets its Prepare after all others have voted. Its vote is then the
 // decision, so it commits at once and takes no locks. See docs/design/hot-keys.md.
+//
+// # Withdrawing
+//
+// If a participant does not vote, the other participants would keep their keys locked until it is
+// back. So the coordinator withdraws their votes, with a [Resolve] that shows a secret. One
+// withdrawal on disk aborts the transaction, like a no. That is safe as long as nobody has
+// concluded a commit from the vote:
+//
+//   - The coordinator withdraws only if it has reported no commit, and has sent no Commit and no
+//     last Prepare. Afterwards it concludes nothing from votes of yes.
+//   - Transaction recovery commits only from votes that it has made [Binding]. Those ignore a
+//     withdrawal.
+//   - A withdrawn vote keeps its locks until the withdrawal is on disk, because a power loss could
+//     bring the yes back. Then the leader logs a [Settle].
 //
 // # Power cuts
 //
@@ -40,8 +53,11 @@
 // A client may die between its Prepare and its Commit. If a transaction stays prepared, the leader
 // asks the other participants with an [Inquiry], and logs the outcome with a [Settle]:
 //
-//   - commit, if a participant has committed or all have voted yes;
-//   - abort, if a participant has voted no, refused or aborted, or has no record.
+//   - commit, if a participant has committed, or all have a binding yes on disk;
+//   - abort, if a participant has voted no, refused, withdrawn or aborted, or has no record.
+//
+// The first inquiry changes no vote. Only if all are yes, a second one makes them binding.
+// Otherwise the participants that serve would bind each other while another one is down.
 //
 // A shard without a record logs a refusal when it is asked. So a Prepare that arrives later fails.
 //
@@ -84,5 +100,5 @@
 // about a part of it.
 //
 // A new generation may also begin with a copy of the state that one replica still has. Its records
-// answer questions as usual.
+// answer questions as usual, except for a yes that was still withdrawable, see [Doubtful].
 package twopc

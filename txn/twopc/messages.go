@@ -44,6 +44,9 @@ type Prepare struct {
 	Last txn.Timestamp
 	// Awaited says that a request waits for the locks of those others. The log ignores it.
 	Awaited bool
+	// Withdrawal, if not zero, is the hash of the secret that withdraws a yes, see [Resolve]. The
+	// coordinator sets it only if all participants have feature level 17.
+	Withdrawal SecretHash
 }
 
 // Commit is a command that commits a prepared transaction. All participants have voted yes.
@@ -57,8 +60,8 @@ type Commit struct {
 	Credential wire.CredentialID
 }
 
-// Abort is a command that aborts a transaction. Because names a participant whose log contains a no
-// or a refusal. There is no other reason to abort.
+// Abort is a command that aborts a transaction. Because names a participant whose log contains a
+// no, a refusal or a withdrawal. There is no other reason to abort.
 type Abort struct {
 	ID      txn.ID
 	Because wire.GroupID
@@ -83,8 +86,14 @@ type Resolve struct {
 	// Ownership is that of [txn.ReadRequest]. It counts only if another client asks.
 	Ownership wire.Op
 	// Undecidable comes from a coordinator that cannot decide, because a participant has lost its
-	// data. The leader starts transaction recovery at once. The log ignores it.
+	// data or is down. The leader starts transaction recovery at once. The log ignores it.
 	Undecidable bool
+	// Bind is only for leaders. It says that all participants have voted yes, and makes a yes
+	// [Binding] if it is [Withdrawable].
+	Bind bool
+	// Withdraw, if not zero, is the secret of [Prepare.Withdrawal]. It makes a yes [Withdrawn] if
+	// it is [Withdrawable].
+	Withdraw Secret
 }
 
 // Settle is a command of leaders. It ends a prepared transaction after transaction recovery. It has
@@ -124,6 +133,7 @@ type Inquiry struct {
 	Freeze     bool // see [Resolve]
 	// Credential is that of the session.
 	Credential wire.CredentialID
+	Bind       bool // see [Resolve]
 }
 
 // InquiryReply answers an [Inquiry]. It contains either the status or the reason of a refusal.
@@ -138,6 +148,8 @@ type InquiryReply struct {
 	// Late says that the vote was not on disk when the question came. So the coordinator may have
 	// been waiting for it.
 	Late bool
+	// Standing qualifies a yes. A withdrawn one is reported as aborted.
+	Standing Standing
 }
 
 // Collect is a command of leaders. It removes versions of keys that were replaced before Below, the
@@ -231,12 +243,12 @@ var (
 	PrepareBody      = coder.Define(wire.KindPrepare, (*Prepare).fields)
 	CommitBody       = coder.Define(wire.KindCommit, (*Commit).fields)
 	AbortBody        = wire.DefineWithTail[Abort](wire.KindAbort, 1)
-	ResolveBody      = wire.DefineWithTail[Resolve](wire.KindResolve, 3)
+	ResolveBody      = coder.Define(wire.KindResolve, (*Resolve).fields)
 	SettleBody       = wire.Define[Settle](wire.KindSettle)
 	ForgetBody       = wire.Define[Forget](wire.KindForget)
 	ExpireBody       = wire.Define[Expire](wire.KindExpire)
-	InquiryBody      = wire.DefineWithTail[Inquiry](wire.KindInquiry, 1)
-	InquiryReplyBody = wire.Define[InquiryReply](wire.KindInquiryReply)
+	InquiryBody      = wire.DefineWithTail[Inquiry](wire.KindInquiry, 2)
+	InquiryReplyBody = wire.DefineWithTail[InquiryReply](wire.KindInquiryReply, 1)
 	CollectBody      = wire.Define[Collect](wire.KindCollect)
 	SweepBody        = wire.DefineWithTail[Sweep](wire.KindSweep, 1)
 	AdvanceBody      = wire.DefineWithTail[Advance](wire.KindAdvance, 1)

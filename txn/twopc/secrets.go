@@ -6,6 +6,9 @@ import "crypto/sha256"
 // for each transaction, one for its [Commit] and one for its [Abort]. It shows only the one that
 // the logs have decided for. Whoever has seen that one can repeat the outcome elsewhere, but cannot
 // contradict it.
+//
+// A third secret withdraws votes, see [Resolve]. It is shown before anything is decided, so it
+// proves no outcome.
 type Secret [16]byte
 
 // SecretHash is the hash of a [Secret], which a [Prepare] carries. To find the secret from the hash

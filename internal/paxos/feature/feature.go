@@ -53,7 +53,9 @@ const (
 	// HotKeys lets the last participant of a transaction commit at once, an addition have bounds,
 	// and a Sweep name its keys. Leaders hand announced values on.
 	HotKeys wire.Level = 16
+	// Withdraw lets a client withdraw a vote until transaction recovery has made it binding.
+	Withdraw wire.Level = 17
 
 	// Newest is the newest level that this version of the program knows.
-	Newest = HotKeys
+	Newest = Withdraw
 )

@@ -193,8 +193,13 @@ func (m *Manager) Cancel(w *Waiter) {
 	}
 }
 
-// Has reports whether a request waits for an event.
-func (m *Manager) Has(n Name) bool { return len(m.waiting.byName) > 0 && m.waiting.byName[n] != nil }
+// Waiter returns the request of a name that waits for an event, or nil.
+func (m *Manager) Waiter(n Name) *Waiter {
+	if len(m.waiting.byName) == 0 {
+		return nil
+	}
+	return m.waiting.byName[n]
+}
 
 // Awaited reports whether a request waits for a key of some work.
 func (m *Manager) Awaited(work *txn.Work) bool {

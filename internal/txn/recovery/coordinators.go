@@ -4,6 +4,7 @@ import (
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -114,11 +115,13 @@ func (all *coordinators) hear(now wire.Time, from wire.Addr, kind wire.Kind, com
 // for the other.
 func leftToShards(state *participant.Reader, c participant.Command) bool {
 	question, ok := c.(*participant.Resolve)
-	if !ok || !question.Message.Undecidable {
+	if !ok {
 		return false
 	}
+	m := &question.Message
 	vote, found := state.Find(c.ID())
-	return found && vote.Status == txn.StatusYes && vote.Credential == question.Message.Credential
+	withdrawsInVain := m.Withdraw != twopc.Secret{} && vote.Standing == twopc.Binding
+	return (m.Undecidable || withdrawsInVain) && found && vote.Status == txn.StatusYes && vote.Credential == m.Credential
 }
 
 // harmed reports whether locks that were taken at a time may have delayed a request.

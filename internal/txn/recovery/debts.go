@@ -64,6 +64,8 @@ type Holder struct {
 	awaited bool
 	// Level is the feature level at Op. A later one may not be on disk when the vote is.
 	Level wire.Level
+	// withdrawnAt is an op at which the vote was withdrawn, or 0.
+	withdrawnAt wire.Op
 }
 
 // Holder returns who has prepared a transaction. It is zero if the transaction is not prepared.
@@ -71,7 +73,7 @@ func (r *Recovery) Holder(id txn.ID) Holder { return r.debts.holders[id] }
 
 // Prepared records who has sent the Prepare that has just got a yes.
 func (r *Recovery) Prepared(now wire.Time, id txn.ID, from wire.Caller, provisional bool) {
-	r.debts.holders[id] = Holder{wire.HostOf(from.Addr), now, from, r.shard.State.Applied(), provisional, false, r.shard.State.Level()}
+	r.debts.holders[id] = Holder{wire.HostOf(from.Addr), now, from, r.shard.State.Applied(), provisional, false, r.shard.State.Level(), 0}
 }
 
 // Awaited records that a request waits for a prepared transaction, and whether its coordinator is
@@ -103,6 +105,9 @@ func (r *Recovery) updateDebts(now wire.Time, result *participant.Result) {
 	}
 	h := r.debts.holders[result.ID]
 	delete(r.debts.holders, result.ID)
+	if h.withdrawnAt != 0 { // its coordinator has ended it
+		return
+	}
 	if result.Kind == wire.KindSettle && h.Host.IsValid() {
 		r.lateness.settled(result.ID, h.Since)
 	}

@@ -15,7 +15,7 @@ func (r *Recovery) decide(now wire.Time, q *inquiry) {
 	case !ok: // its client has returned, and has let the shard forget it
 		r.end(q)
 	case q.prepared:
-		r.decidePrepared(q, &vote)
+		r.decidePrepared(now, q, &vote)
 	default:
 		r.decideCommitted(q)
 	}
@@ -23,22 +23,23 @@ func (r *Recovery) decide(now wire.Time, q *inquiry) {
 
 // decidePrepared settles a prepared transaction. One outcome, no-vote or refusal decides alone. So
 // does StatusNone, which counts as a no: a shard forgets a commit only when all participants have
-// applied it, and this one has not. If all votes are yes, the transaction commits, because no vote
-// is ever withdrawn.
+// applied it, and this one has not. If all votes are yes, it makes them binding, and then the
+// transaction commits.
 //
 // If a participant has lost its data and nothing else decides, only the coordinator may know the
 // lost vote. It may have reported a commit already. Then the others first freeze the transaction,
 // each in its log, so that the coordinator can settle it nowhere any more. When all of them have,
 // and none had an outcome before, they abort it. So they agree. What is given up was lost in part
 // already. A transaction can be frozen although nobody has lost it, see [participant.Rollback].
-func (r *Recovery) decidePrepared(q *inquiry, vote *participant.Record) {
+func (r *Recovery) decidePrepared(now wire.Time, q *inquiry, vote *participant.Record) {
 	commit := twopc.Settle{ID: q.id, Commit: true, Time: vote.Time, Frozen: q.frozen}
-	waiting, lost := false, false
+	waiting, lost := false, vote.Standing == twopc.Doubtful
 	for i := range q.asked {
 		a := &q.asked[i]
 		switch a.status {
 		case txn.StatusYes:
 			commit.Time, commit.Because = max(commit.Time, a.time), a.Group
+			lost = lost || a.standing == twopc.Doubtful
 		case txn.StatusCommitted:
 			r.settle(q, &twopc.Settle{ID: q.id, Commit: true, Time: a.time, Because: a.Group, Frozen: q.frozen})
 			return
@@ -60,7 +61,7 @@ func (r *Recovery) decidePrepared(q *inquiry, vote *participant.Record) {
 		r.settle(q, &twopc.Settle{ID: q.id, Because: r.shard.State.Group(), Frozen: true})
 	case lost:
 		r.conclude(q, wire.KindResolve, twopc.ResolveBody.Append(nil, &twopc.Resolve{ID: q.id, Freeze: true}))
-	default:
+	case r.bind(now, q, vote):
 		r.settle(q, &commit)
 	}
 }

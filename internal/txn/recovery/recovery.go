@@ -55,8 +55,10 @@ type Recovery struct {
 	// undecidable are the prepared transactions in which a group takes part that has lost its data.
 	// They are settled when all others have answered.
 	undecidable map[txn.ID]bool
-	cleanup     cleanup
-	debts       debts
+	// awaited are in the order of their ops, see standing.go.
+	awaited []awaitedVote
+	cleanup cleanup
+	debts   debts
 }
 
 // supervised is a prepared transaction, and when its coordinator counts as silent.
@@ -77,14 +79,18 @@ type inquiry struct {
 	frozen   bool // the transaction is frozen here, and the others must freeze it, too
 	late     bool // a vote has waited for disks, so the coordinator is not to blame
 	asked    []asked
+	// boundAt is an op at which this shard's vote was binding, or 0.
+	boundAt wire.Op
 }
 
 // asked is one of the other participants, and what its log says.
 type asked struct {
 	twopc.Member
-	request *route.Request // nil if the participant has answered
-	status  txn.Status     // 0 if it has not
-	time    txn.Timestamp
+	request  *route.Request // nil if the participant has answered
+	status   txn.Status     // 0 if it has not
+	time     txn.Timestamp
+	standing twopc.Standing
+	binds    bool // the request makes its vote binding
 }
 
 // New returns the recovery of a shard. [Recovery.Reset] must follow.
@@ -104,8 +110,18 @@ func (r *Recovery) Reset(now wire.Time) {
 func (r *Recovery) SuperviseAll(now wire.Time) {
 	for _, id := range r.shard.State.Prepared() {
 		r.debts.holders[id] = Holder{Since: now}
-		r.supervise(now, id, now)
+		if vote, _ := r.shard.State.Find(id); needsShards(&vote) {
+			r.supervise(now.Add(-r.cfg.RecoverAfter), id, now)
+		} else {
+			r.supervise(now, id, now)
+		}
 	}
+}
+
+// needsShards reports whether a prepared transaction waits for nothing from its coordinator. A
+// frozen one ignores its Commit, and a withdrawn one waits for disks.
+func needsShards(vote *participant.Record) bool {
+	return vote.Frozen || vote.Standing == twopc.Withdrawn
 }
 
 // supervise makes a transaction due when RecoverAfter has passed since a time.
@@ -166,15 +182,12 @@ func (r *Recovery) recoverIfSilent(now wire.Time, s supervised) {
 	if !ok || vote.Status != txn.StatusYes || r.Inquires(s.id) {
 		return
 	}
-	if h := r.debts.holders[s.id]; !h.awaited && now.Sub(h.Since) < r.lateness.allowed(now) {
-		r.supervise(now, s.id, s.since)
+	if vote.Standing == twopc.Withdrawn {
+		r.noteWithdrawn(now, s.id)
+		r.supervise(now, s.id, s.since) // in case the log does not accept the Settle
 		return
 	}
-	heard, _ := r.LastHeard(s.id)
-	heard = max(s.since, heard)
-	if until := r.waitsUntil(s.id, heard); until > now {
-		// It is looked at again within RecoverAfter, because a request may begin to wait meanwhile.
-		r.supervise(min(now, until.Add(-r.cfg.RecoverAfter)), s.id, heard)
+	if !vote.Frozen && r.leaveToCoordinator(now, s) {
 		return
 	}
 	if !r.makeRoomForInquiry(now) {
@@ -184,10 +197,27 @@ func (r *Recovery) recoverIfSilent(now wire.Time, s supervised) {
 	r.inquire(now, &inquiry{id: s.id, since: s.since, prepared: true, frozen: vote.Frozen}, vote.Members)
 }
 
+// leaveToCoordinator reports whether the coordinator of a transaction gets more time. The
+// transaction is then supervised again.
+func (r *Recovery) leaveToCoordinator(now wire.Time, s supervised) bool {
+	if h := r.debts.holders[s.id]; !h.awaited && now.Sub(h.Since) < r.lateness.allowed(now) {
+		r.supervise(now, s.id, s.since)
+		return true
+	}
+	heard, _ := r.LastHeard(s.id)
+	heard = max(s.since, heard)
+	if until := r.waitsUntil(s.id, heard); until > now {
+		// It is looked at again within RecoverAfter, because a request may begin to wait meanwhile.
+		r.supervise(min(now, until.Add(-r.cfg.RecoverAfter)), s.id, heard)
+		return true
+	}
+	return false
+}
+
 // Start starts an inquiry about a prepared transaction before it is due.
 func (r *Recovery) Start(now wire.Time, id txn.ID) duty.List {
-	if !r.Inquires(id) && r.makeRoomForInquiry(now) {
-		vote, _ := r.shard.State.Find(id)
+	vote, _ := r.shard.State.Find(id)
+	if vote.Standing != twopc.Withdrawn && !r.Inquires(id) && r.makeRoomForInquiry(now) {
 		r.inquire(now, &inquiry{id: id, since: now, prepared: true, frozen: vote.Frozen}, vote.Members)
 	}
 	return r.duties.Take()
@@ -218,11 +248,18 @@ func (r *Recovery) inquire(now wire.Time, q *inquiry, members []twopc.Member) {
 		if m.Group == r.shard.State.Group() {
 			continue
 		}
-		question := twopc.Inquiry{Of: m.Group, Generation: m.Generation, Session: m.Session, ID: q.id, Freeze: q.frozen, Credential: own.Credential}
-		request := r.shard.Others.Ask(now, m.Group, wire.KindInquiry, twopc.InquiryBody.Append(nil, &question))
-		q.asked = append(q.asked, asked{Member: m, request: request})
+		a := asked{Member: m}
+		r.ask(now, q, &a, &own)
+		q.asked = append(q.asked, a)
 	}
 	r.decide(now, q) // this shard may be the only participant
+}
+
+// ask sends the question of an inquiry to one participant.
+func (r *Recovery) ask(now wire.Time, q *inquiry, a *asked, own *participant.Record) {
+	question := twopc.Inquiry{Of: a.Group, Generation: a.Generation, Session: a.Session, ID: q.id, Freeze: q.frozen, Credential: own.Credential}
+	question.Bind = a.binds
+	a.request = r.shard.Others.Ask(now, a.Group, wire.KindInquiry, twopc.InquiryBody.Append(nil, &question))
 }
 
 // Answered takes the answer of another group's replica to an inquiry.
@@ -239,6 +276,9 @@ func (r *Recovery) Answered(now wire.Time, from route.Target, f *twopc.InquiryRe
 		return nil // it answered before it was frozen, when the coordinator could still settle it
 	}
 	a := &q.asked[i]
+	if a.binds && f.Standing == twopc.Withdrawable {
+		return nil // it answers the first question
+	}
 	if f.Reason != 0 {
 		r.shard.Others.Repeat(now, a.request, from, f.Reason, f.View)
 		return nil
@@ -246,6 +286,7 @@ func (r *Recovery) Answered(now wire.Time, from route.Target, f *twopc.InquiryRe
 	a.request.Answered(now, from.Replica)
 	r.shard.Others.Stop(a.request)
 	a.request, a.status, a.time = nil, f.Status, f.Time
+	a.standing = f.Standing
 	q.late = q.late || f.Late
 	r.decide(now, q)
 	return r.duties.Take()
@@ -283,10 +324,10 @@ func (r *Recovery) giveUp(now wire.Time, q *inquiry) {
 	}
 }
 
-// NotProposed gives up an inquiry whose last command the log did not accept.
+// NotProposed gives up an inquiry whose command the log did not accept.
 func (r *Recovery) NotProposed(now wire.Time, kind wire.Kind, id txn.ID) {
 	q := r.byID[id]
-	if q != nil && q.decided && (kind == wire.KindSettle || kind == wire.KindForget || kind == wire.KindResolve) {
+	if q != nil && (q.decided && (kind == wire.KindSettle || kind == wire.KindForget) || kind == wire.KindResolve) {
 		r.giveUp(now, q)
 	}
 }
@@ -301,13 +342,24 @@ func (r *Recovery) Applied(now wire.Time, result *participant.Result) duty.List 
 	if result.Released != nil {
 		delete(r.undecidable, id)
 	}
+	if result.Standing == twopc.Withdrawn {
+		r.noteWithdrawn(now, id)
+		return r.duties.Take()
+	}
 	q := r.byID[id]
+	frozen := result.Frozen && result.Status == txn.StatusYes
+	if q == nil && frozen { // by the inquiry of another participant
+		return r.Start(now, id)
+	}
 	if q == nil {
 		return nil
 	}
-	wasFrozen := !q.frozen && result.Frozen && result.Status == txn.StatusYes
+	wasFrozen := !q.frozen && frozen
 	if result.Released == nil && result.Kind != wire.KindSettle && result.Kind != wire.KindForget && !wasFrozen {
-		return nil
+		if result.Kind == wire.KindResolve && q.prepared { // it may have bound the vote
+			r.decide(now, q)
+		}
+		return r.duties.Take()
 	}
 	if q.prepared && result.Released != nil {
 		r.Longest = max(r.Longest, now.Sub(q.since))

@@ -1,14 +1,21 @@
 package recovery
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // DoubtTime is for how long a transaction may be prepared before an operator hears of it.
 const DoubtTime = 30 * wire.Second
+
+// maxNamed bounds the shards that one refusal names.
+const maxNamed = 8
 
 // Unanswered names the shards whose votes prepared transactions have lacked for DoubtTime.
 func (r *Recovery) Unanswered(now wire.Time) string {
@@ -22,4 +29,48 @@ func (r *Recovery) Unanswered(now wire.Time) string {
 	}
 	slices.Sort(shards)
 	return strings.Join(slices.Compact(shards), ", ")
+}
+
+// Stranded returns a shard that does not answer, and for which a transaction waits that has locked
+// a key. It returns false if there is none, or if nobody has been asked yet.
+func (r *Recovery) Stranded(now wire.Time, key []byte) (wire.GroupID, bool) {
+	if len(r.inquiries) == 0 {
+		return 0, false
+	}
+	for _, g := range r.partners(key) {
+		if _, stalled := r.shard.Others.StalledCommands(now, r.shard.Others.Group(g), PromptRecovery); stalled {
+			return g, true
+		}
+	}
+	return 0, false
+}
+
+// partners returns the other participants of the transactions that have locked a key.
+func (r *Recovery) partners(key []byte) (groups []wire.GroupID) {
+	for _, id := range (participant.Locks{Reader: r.shard.State}).Holders(key) {
+		vote, _ := r.shard.State.Find(id)
+		for _, m := range vote.Members {
+			if m.Group != r.shard.State.Group() && vote.Standing != twopc.Withdrawn {
+				groups = append(groups, m.Group)
+			}
+		}
+	}
+	slices.Sort(groups)
+	return slices.Compact(groups)
+}
+
+// ExplainLock returns what a request is told that waits for a key.
+func (r *Recovery) ExplainLock(now wire.Time, key []byte) *txn.Refusal {
+	if g, stranded := r.Stranded(now, key); stranded {
+		return &txn.Refusal{Reason: txn.ReasonStranded, Shard: uint32(g)}
+	}
+	why := &txn.Refusal{Reason: txn.ReasonLocked}
+	if groups := r.partners(key); len(groups) > 0 {
+		names := make([]string, min(len(groups), maxNamed))
+		for i := range names {
+			names[i] = fmt.Sprint("shard ", uint32(groups[i]))
+		}
+		why.Detail = "its transaction also needs " + strings.Join(names, ", ")
+	}
+	return why
 }

@@ -115,6 +115,9 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 	if original := l.inFlight.findHashed(r.hash, r.bytes); original != nil {
 		l.traffic.Repeated++
 		original.addSender(from)
+		if why := whyWaiting(l.recovery, now, &original.order.Waiter); why != nil {
+			l.refuse(from, r, why)
+		}
 		return false
 	}
 	if bad := l.mover.CheckOwner(from.isClient(), command); bad != nil {

@@ -3,6 +3,7 @@ package leader
 import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -36,7 +37,7 @@ func (l *Leader) repeatVote(id txn.ID) {
 	vote, _ := l.state.Find(id)
 	l.hurry(h.Op)
 	final := l.shard.Disk.Covers(h.Op)
-	if vote.Status != txn.StatusYes {
+	if vote.Status != txn.StatusYes || vote.Standing == twopc.Withdrawn {
 		return
 	}
 	tell := h.Coordinator.Addr.IsValid()

@@ -40,7 +40,10 @@ type heldAnswer struct {
 }
 
 // SetDiskOp sets the highest op that f+1 disks hold. It must be called before entries are applied.
-func (l *Leader) SetDiskOp(op wire.Op) { l.shard.SetDiskOp(op) }
+func (l *Leader) SetDiskOp(op wire.Op) {
+	l.shard.SetDiskOp(op)
+	l.carryOut(l.recovery.FollowDisks(l.now))
+}
 
 // AwaitedOps returns the op that the disks must reach for all answers to leave, and the one for
 // which requests wait. Zero means none.
@@ -48,7 +51,7 @@ func (l *Leader) AwaitedOps() (all, urgent wire.Op) {
 	if n := len(l.held.list); n > 0 {
 		all, urgent = l.held.list[n-1].op, l.held.urgent
 	}
-	others := max(l.mover.Awaited(), l.shard.Unsure.LastOp())
+	others := max(l.mover.Awaited(), l.shard.Unsure.LastOp(), l.recovery.AwaitedOp())
 	return max(all, others), max(urgent, others)
 }
 

@@ -240,7 +240,7 @@ func TestACopyOfWhatWaitsAttaches(t *testing.T) {
 	o.sendFrom(alice, wire.KindPrepare, prepare(2, writes("k")))
 	o.sendFrom(bob, wire.KindPrepare, prepare(2, writes("k")))
 	o.status(wire.KindAbort, abort(1))
-	o.wantAnswers("1 aborted, 2 yes, 2 yes")
+	o.wantAnswers("2 a key is locked, 1 aborted, 2 yes, 2 yes")
 	if o.waits() != 0 {
 		t.Error("a copy waits still")
 	}
@@ -384,9 +384,10 @@ func TestAReadWaitsForThePreparedWrite(t *testing.T) {
 		o := hold(t, writes("k"))
 		o.send(wire.KindRead, readKeys("a", "k"))
 		o.send(wire.KindRead, readKeys("a", "k")) // a copy
-		if len(o.replies) != 0 || o.waits() != 1 {
+		if len(o.replies) != 1 || o.refusal(o.replies[0]).Reason != txn.ReasonLocked || o.waits() != 1 {
 			t.Fatalf("%d replies, %d wait", len(o.replies), o.waits())
 		}
+		o.replies = nil
 		o.send(outcome, c.body)
 		o.flush()
 		if got := o.values(); got != c.want {

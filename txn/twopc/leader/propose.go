@@ -36,7 +36,15 @@ func (l *Leader) proposeOrWait(r *request) {
 		l.propose(r)
 		return
 	}
-	switch verdict, key := l.order.Sequence(l.now, &r.order); {
+	verdict, key := l.order.Sequence(l.now, &r.order)
+	if verdict == concurrency.Wait {
+		// It does not wait for an outage. After a no, the caller knows that nothing is applied.
+		if _, stranded := l.recovery.Stranded(l.now, key); stranded {
+			r.order.Until, r.order.Follows = l.now, false
+			verdict, key = l.order.Sequence(l.now, &r.order)
+		}
+	}
+	switch {
 	case verdict == concurrency.Go, l.willBeDenied(r):
 		l.propose(r)
 	case verdict == concurrency.GiveWay:

@@ -149,7 +149,10 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 		l.refuseRead(r, l.notLeading())
 	case bad != nil:
 		l.refuseRead(r, bad)
-	case l.order.Has(r.name()): // a copy of a read that waits
+	case l.order.Waiter(r.name()) != nil: // a copy of a read that waits
+		if why := whyWaiting(l.recovery, l.now, l.order.Waiter(r.name())); why != nil {
+			l.refuseRead(r, why)
+		}
 	case l.short.admit(r, &l.users, &l.traffic), !confirm && !l.users.doubtsRights(l.now, r):
 		l.state.Prefetch(r.keys)
 		l.answerInTurn(r)

@@ -70,7 +70,7 @@ func (l *Leader) Inquiry(now wire.Time, from wire.Addr, body []byte) {
 	case m.Generation < l.state.Generation() && !found:
 		l.replyToInquiry(to, &twopc.InquiryReply{ID: m.ID, Status: txn.StatusLost})
 	default:
-		resolve := twopc.Resolve{ID: m.ID, Session: m.Session, Freeze: m.Freeze, Credential: m.Credential}
+		resolve := twopc.Resolve{ID: m.ID, Session: m.Session, Freeze: m.Freeze, Credential: m.Credential, Bind: m.Bind}
 		l.command(now, to, wire.KindResolve, twopc.ResolveBody.Append(nil, &resolve))
 	}
 }

@@ -14,13 +14,17 @@ func (l *Leader) reply(to wire.Caller, kind wire.Kind, body []byte) {
 	l.ready.Replies = append(l.ready.Replies, Reply{to.Addr, kind, body, to.Ticket})
 }
 
+var voteInDoubt = txn.Refusal{Reason: txn.ReasonWaited, Detail: "the shard has lost data, and the participants are about to settle the transaction"}
+
 // answer answers a command with its result.
 func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 	id := r.id()
 	switch {
 	case !to.Addr.IsValid():
 	case to.replica:
-		l.replyToInquiry(to, &twopc.InquiryReply{ID: id, Status: result.Status, Time: result.Time, Frozen: result.Frozen})
+		l.replyToInquiry(to, &twopc.InquiryReply{ID: id, Status: result.Status, Time: result.Time, Frozen: result.Frozen, Standing: result.Standing})
+	case result.Standing == twopc.Doubtful: // the coordinator would count it as a yes
+		l.refuse(to, r, &voteInDoubt)
 	case result.Session != 0:
 		m := txn.SessionReply{Client: id.Client, First: id.Seq, Session: result.Session, Generation: l.state.Generation(), Reserved: result.DeletesOnly, Level: l.state.Level()}
 		l.reply(to.Caller, wire.KindSessionReply, txn.SessionReplyBody.Append(nil, &m))
@@ -41,6 +45,9 @@ func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 			m.Hot = l.order.HotKey(r.work())
 		}
 		r.explain(m)
+		if m.Blocked {
+			m.Awaits, m.Stranded = l.recovery.Stranded(l.now, m.Key)
+		}
 		l.replyStatus(to.Caller, r, m)
 	}
 }

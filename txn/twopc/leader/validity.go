@@ -72,6 +72,9 @@ func (v validity) checkRequest(wall txn.Timestamp, from sender, command particip
 		if c.Message.Freeze && !from.replica {
 			return participant.Malformed("only a participant may freeze a transaction")
 		}
+		if c.Message.Bind && !from.replica {
+			return participant.Malformed("only a participant may make a vote binding")
+		}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/internal/txn/concurrency"
+	"github.com/anodekv/anode/internal/txn/recovery"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -31,6 +32,15 @@ func (l *Leader) wait(w *waiter, e concurrency.Event) {
 		l.reportAwaited(e.Key)
 	}
 	l.order.Wait(w, e)
+}
+
+// whyWaiting returns the answer to a copy of a request that waits for a lock, or nil. Without it,
+// the sender would take this leader for dead.
+func whyWaiting(r *recovery.Recovery, now wire.Time, w *waiter) *txn.Refusal {
+	if !w.Waits() || w.Cause != concurrency.Key {
+		return nil
+	}
+	return r.ExplainLock(now, w.Key)
 }
 
 // waitRead lets a read wait, or refuses it. w is its waiter if it has waited before.

@@ -5,9 +5,9 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// Abort drops a prepared transaction because another participant has voted no or refused. There is
-// no other reason, because a yes-vote is never withdrawn. If there is no record yet, Abort makes
-// sure that the transaction with this secret will never be prepared.
+// Abort drops a prepared transaction because another participant has voted no, refused or
+// withdrawn. It also ends a binding vote. If there is no record yet, Abort makes sure that the
+// transaction with this secret will never be prepared.
 type Abort struct {
 	Message twopc.Abort
 	hash    commandHash

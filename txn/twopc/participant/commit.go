@@ -61,6 +61,8 @@ func (c *Commit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 		return r.result()
 	case !c.provenFor(r):
 		return Result{Objection: wrongSecret}
+	case r.standing == twopc.Withdrawn:
+		return s.alarm(r, "a commit of a transaction that was withdrawn")
 	case r.frozen && r.status == txn.StatusYes:
 		return r.result() // the other participants decide
 	case r.frozen && r.status == txn.StatusAborted:

@@ -19,7 +19,8 @@ import (
 //     repeated requests. Without a record a repeated request is not executed, because it names a
 //     session that is closed: it may have been answered in the lost end. Clients open new sessions.
 //   - Prepared transactions remain prepared. Transaction recovery settles them with what the other
-//     participants know or, if all have voted yes, as a commit.
+//     participants know or, if all have voted yes, as a commit. A yes that was still withdrawable
+//     counts as lost, see [twopc.Doubtful].
 //   - A transaction over several shards may be committed here, and lost at another shard that has
 //     lost its end, too. [Rollback] removes it before the shard serves.
 //   - About every other transaction of the old generation the answer is StatusLost.
@@ -54,6 +55,12 @@ func (s *State) RestoreEmpty(generation wire.Generation) {
 // succeeded in the lost end, and have committed at other shards. A no would make further
 // participants abort it.
 func (s *State) RestoreCopy(op wire.Op, merged [][]byte) {
+	s.beginWithCopy(op, merged)
+	s.doubtVotes()
+}
+
+// beginWithCopy does what an accepted loss and a cold start have in common.
+func (s *State) beginWithCopy(op wire.Op, merged [][]byte) {
 	ended := s.clock
 	s.applied = op - 1
 	known := map[txn.ID]bool{}

@@ -13,6 +13,7 @@ func (c *Prepare) applyLast(s *State, at txn.Position, began txn.Timestamp) Resu
 	s.unproven.add(began, s.clock)
 	if result.Voted && result.Status == txn.StatusYes && result.Time > c.Message.Last {
 		result.Status = s.commit(s.find(c.ID()), result.Time, at).Status
+		result.Standing = 0
 	}
 	return result
 }

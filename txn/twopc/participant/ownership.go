@@ -80,10 +80,12 @@ func (g *Staging) Ownership() *move.Ownership { return g.state.Ownership() }
 func (r *Reader) Written() []move.Written { return r.own.written }
 
 // RestoreCold is [State.RestoreCopy] for a copy with every entry that f+1 disks have held. Nobody
-// has acted on a later change of the slots, so the shard still knows them.
+// has acted on a later change of the slots, so the shard still knows them. Nor has anybody acted
+// on a later withdrawal, so the votes stay as they are.
 func (s *State) RestoreCold(op wire.Op, merged [][]byte) {
 	sure := s.level >= twopc.SlotsLevel && s.own.Generation == s.generation
-	if s.RestoreCopy(op, merged); sure {
+	s.beginWithCopy(op, merged)
+	if sure {
 		s.own.change().Generation = s.generation
 	}
 }

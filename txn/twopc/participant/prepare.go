@@ -85,6 +85,9 @@ func (c *Prepare) vote(s *State) Result {
 		// The results of operations stay right, because the locks keep the keys as they are.
 		p := s.getPrepared(m, e.writes)
 		r.status, r.time, r.sums, r.prepare, r.members = txn.StatusYes, time, e.sums, p, p.Members
+		if m.Withdrawal != (twopc.SecretHash{}) && s.level >= feature.Withdraw {
+			r.standing, p.Withdrawal = twopc.Withdrawable, m.Withdrawal
+		}
 		s.locks.Lock(m.ID, &p.Work)
 		s.noteMoment(&m.Work)
 	}

@@ -34,6 +34,8 @@ type record struct {
 	// frozen means that a participant has lost its state, so that the others decide. They ignore
 	// the coordinator, because it may know of a vote that is lost.
 	frozen bool
+	// standing qualifies StatusYes, and is zero with every other status.
+	standing twopc.Standing
 }
 
 // conditional reports whether this is a refusal that an Abort asked for. It is valid for the
@@ -52,7 +54,10 @@ func (r *record) needed() bool {
 
 // result is the answer to everybody who asks about the transaction.
 func (r *record) result() Result {
-	return Result{Status: r.status, Time: r.time, Key: r.key, Failure: r.failure, Sums: r.sums, Frozen: r.frozen, Denial: r.denial}
+	return Result{
+		Status: r.reportedStatus(), Time: r.time, Key: r.key, Failure: r.failure, Sums: r.sums,
+		Frozen: r.frozen, Standing: r.standing, Denial: r.denial,
+	}
 }
 
 // find returns the record of a transaction, or nil.
@@ -111,6 +116,7 @@ func (s *State) removeRecord(id txn.ID) {
 func (s *State) recordOutcome(r *record, outcome txn.Status, time txn.Timestamp) {
 	s.digest -= r.digest()
 	r.status, r.time, r.prepare = outcome, time, nil
+	r.standing = 0
 	if outcome != txn.StatusCommitted {
 		r.members = nil
 	}
@@ -141,6 +147,7 @@ func (r *record) digest() uint64 {
 		b[34] |= 2
 	}
 	b[34] |= byte(r.failure) << 2
+	b[34] |= byte(r.standing) << 6
 	if len(r.key) == 0 && len(r.sums) == 0 {
 		return xxhash.Sum64(b[:]) // the same as below, and faster
 	}

@@ -6,7 +6,8 @@ import (
 )
 
 // Resolve reports what became of a transaction. If the shard has no record of it, Resolve records a
-// refusal, so that the transaction will never be prepared here.
+// refusal, so that the transaction will never be prepared here. It can also freeze, bind or
+// withdraw a yes-vote.
 type Resolve struct{ Message twopc.Resolve }
 
 // ID returns the ID of the transaction.
@@ -42,6 +43,9 @@ func (c *Resolve) known(r *Reader) (Result, bool) {
 	if rec == nil || rec.conditional() || c.Message.Freeze && rec.status == txn.StatusYes && !rec.frozen {
 		return Result{}, false
 	}
+	if _, changes := rec.nextStanding(&c.Message); changes {
+		return Result{}, false
+	}
 	return rec.result(), true
 }
 
@@ -56,6 +60,9 @@ func (c *Resolve) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 	if r := s.find(m.ID); r != nil && !r.conditional() {
 		if m.Freeze && r.status == txn.StatusYes {
 			s.freeze(r)
+		}
+		if standing, changes := r.nextStanding(m); changes {
+			s.setStanding(r, standing)
 		}
 		return r.result()
 	}

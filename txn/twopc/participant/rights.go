@@ -13,8 +13,8 @@ import (
 // compares that with the ticket of the request. The log believes it.
 //
 // The rights of a transaction are checked once, when it is executed or voted on. A denial is a vote
-// of no. A vote of yes is never withdrawn, so a revoked credential may still end its transactions
-// and ask for their outcomes.
+// of no. A revocation changes no vote of yes, so a revoked credential may still end its
+// transactions and ask for their outcomes.
 
 // Users returns the user records of the shard.
 func (r *Reader) Users() rights.Table { return r.users }

@@ -5,8 +5,8 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// Settle gives a prepared transaction the outcome that transaction recovery has found. It has no
-// effect on a transaction that has an outcome.
+// Settle gives a prepared transaction the outcome that transaction recovery has found, or ends one
+// whose withdrawal is on disk. It has no effect on a transaction that has an outcome.
 type Settle struct {
 	logOnly
 	Message twopc.Settle
@@ -23,6 +23,10 @@ func (c *Settle) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 	switch {
 	case r == nil:
 		return Result{Status: txn.StatusNone}
+	case r.standing == twopc.Withdrawn && m.Commit:
+		return s.alarm(r, "a participant has committed a transaction that was withdrawn")
+	case r.standing == twopc.Withdrawn:
+		return s.finish(r, txn.StatusAborted, 0)
 	case r.status == txn.StatusYes && r.frozen && !m.Frozen:
 		return r.result() // what was found before the transaction was frozen may have changed
 	case r.status == txn.StatusYes && m.Commit:

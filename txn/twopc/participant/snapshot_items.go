@@ -144,22 +144,24 @@ func (i *snapshotSession) session() *session {
 // snapshotRecord is a record of the preceding session. Prepare is the body of a prepared
 // transaction. It determines the locks. Members are those of a commit that they may still ask for.
 type snapshotRecord struct {
-	Seq     uint64
-	Hash    uint64
-	Status  txn.Status
-	Time    txn.Timestamp
-	Key     []byte
-	Prepare []byte
-	Members []twopc.Member
-	Frozen  bool
-	Secrets *twopc.SecretHashes
-	Failure txn.Failure
-	Sums    []int64
-	Denial  string
+	Seq      uint64
+	Hash     uint64
+	Status   txn.Status
+	Time     txn.Timestamp
+	Key      []byte
+	Prepare  []byte
+	Members  []twopc.Member
+	Frozen   bool
+	Secrets  *twopc.SecretHashes
+	Failure  txn.Failure
+	Sums     []int64
+	Denial   string
+	Standing twopc.Standing
 }
 
 func (r *record) item() *snapshotRecord {
 	i := &snapshotRecord{Seq: r.id.Seq, Hash: r.hash, Status: r.status, Time: r.time, Key: r.key, Frozen: r.frozen, Secrets: r.secrets, Failure: r.failure, Sums: r.sums, Denial: r.denial}
+	i.Standing = r.standing
 	if r.prepare != nil {
 		i.Prepare = twopc.PrepareBody.Append(nil, &r.prepare.Prepare)
 	} else {
@@ -173,7 +175,7 @@ func (i *snapshotRecord) record(client txn.ClientID) (*record, error) {
 	if i.Status != txn.StatusYes {
 		return r, nil
 	}
-	r.prepare = new(prepared)
+	r.standing, r.prepare = i.Standing, new(prepared)
 	if err := twopc.PrepareBody.Decode(i.Prepare, &r.prepare.Prepare); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}

@@ -105,6 +105,8 @@ type Counts struct {
 	Split      uint64 `json:"split" metric:"transactions_split_total" help:"Transactions of which one shard has lost its part in a power loss, while another shard has kept its part."`
 	// ExpiredKeys counts the keys that a Sweep has deleted.
 	ExpiredKeys uint64 `json:"expired_keys" metric:"keys_expired_total" help:"Keys that were deleted because they had expired."`
+	// Withdrawn counts the votes that their coordinators have taken back.
+	Withdrawn uint64 `json:"withdrawn" metric:"transactions_withdrawn_total" help:"Prepared transactions that their clients withdrew, because another shard did not vote or the caller left."`
 }
 
 // New returns the state before the first entry.
@@ -150,6 +152,8 @@ type Result struct {
 	Released *txn.Work // locks that the command released
 	Voted    bool      // the command is a Prepare, and this was the vote; the last one can commit
 	Frozen   bool      // see [twopc.Resolve]
+	// Standing is that of a transaction that holds its locks after the command.
+	Standing twopc.Standing
 }
 
 // Apply applies one entry of the log: its commands, in order, and the time at which the leader
