@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/base/env"
+	"github.com/anodekv/anode/internal/client/conn"
 	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
@@ -125,7 +126,7 @@ func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (_ *Copy, silent []
 func (c *Client) pageWithin(ctx context.Context, wait time.Duration, page coordinator.Page) (txn.ScanReply, error) {
 	ctx, cancel := c.env.WithTimeout(ctx, wait)
 	defer cancel()
-	replies, _, err := c.pages(ctx, nil, []coordinator.Page{page}, false)
+	replies, _, err := c.pages(ctx, nil, []coordinator.Page{page}, conn.ReadOptions{})
 	if err != nil {
 		return txn.ScanReply{}, err
 	}

@@ -97,7 +97,7 @@ type Error struct {
 	// Context is the error of the context, if it ended the operation.
 	Context error
 
-	// stalled means that the call has waited for stallTime or longer, and not for its turn.
+	// stalled means that the call has waited for an outage, or for stallTime and not for its turn.
 	stalled bool
 }
 
@@ -192,7 +192,7 @@ func (c *Client) blameEnd(e *Error) *Error {
 // failureOf returns the error for a call that has not succeeded.
 func (c *Client) failureOf(ctx context.Context, k *conn.Call, op, key string) *Error {
 	e := c.explain(failure(op, key, &k.Done, ctx.Err()))
-	e.stalled = !isConflict(e) && c.conn.Age(k) >= stallTime
+	e.stalled = !isConflict(e) && (k.Done.Outage || k.Done.Cause.Reason == txn.ReasonStranded || c.conn.Age(k) >= stallTime)
 	return e
 }
 
@@ -232,6 +232,12 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 	}
 	if len(done.Key) > 0 {
 		e.Key, e.Shard = string(done.Key), int64(done.Group)
+	}
+	if done.Cause.Reason == txn.ReasonStranded { // the error names the shard that is at fault
+		e.Shard = int64(done.Cause.Group)
+		if done.Blocked {
+			e.Cause = fmt.Errorf("%w: %w", errBlocked, Obstacle{done.Cause})
+		}
 	}
 	return e
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -124,8 +125,9 @@ func testALostPrepareIsUnknownUntilItIsRefused(t *testing.T) {
 	}
 }
 
+// Below feature level 17 the client cannot withdraw the other vote.
 func TestALostVoteIsUnknownUntilItIsHeard(t *testing.T) {
-	f := newFake(t, 2)
+	f := newFakeAt(t, 2, feature.Withdraw-1)
 	db := f.open()
 	a, b := f.keyAt(0, "a"), f.keyAt(1, "b")
 	must(t, db.Put(t.Context(), a, nil))
@@ -153,7 +155,7 @@ func TestALostVoteIsUnknownUntilItIsHeard(t *testing.T) {
 // The outcome of a transaction is known while its client may ask for it. After the shards have
 // forgotten a commit, nobody hears that it was aborted.
 func TestAForgottenCommitIsNotToldAsAFailure(t *testing.T) {
-	f := newFake(t, 2)
+	f := newFakeAt(t, 2, feature.Withdraw-1) // so that the commit outlasts its caller
 	db, other := f.open(), f.open()
 	a, b := f.keyAt(0, "a"), f.keyAt(1, "b")
 	must(t, db.Put(t.Context(), a, nil))

@@ -71,7 +71,7 @@ func (t *Txn) prefetchPages(ctx context.Context, scans []link.Scan) error {
 		return nil
 	}
 	defer t.contention.turn.resume(t.contention.turn.pause())
-	replies, shown, err := t.c.pages(ctx, layout, pages, true)
+	replies, shown, err := t.c.pages(ctx, layout, pages, t.pageOptions())
 	if err != nil {
 		return err
 	}

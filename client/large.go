@@ -145,7 +145,7 @@ func (t *Txn) countEach(ctx context.Context, keys []string, found map[string]boo
 	err := t.c.withLayout(ctx, "scan", func(l *slots.Layout) (err error) {
 		if pages, err = t.countingPages(l, keys); err == nil {
 			cur.layout = l
-			replies, _, err = t.c.pages(ctx, l, pages, true)
+			replies, _, err = t.c.pages(ctx, l, pages, t.pageOptions())
 		}
 		return err
 	})

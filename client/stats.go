@@ -13,6 +13,9 @@ type Stats struct {
 	// UnknownOutcomes counts commits that may or may not have taken effect; see
 	// [ErrOutcomeUnknown].
 	UnknownOutcomes uint64
+	// Withdrawn counts the transactions over several shards that the client has taken back, because
+	// a shard did not vote or the context ended.
+	Withdrawn uint64
 	// Merged counts transactions that were committed together with those of other callers.
 	Merged uint64
 	// HotCommits counts the commits over several shards that went to the shard of a hot key last,
@@ -32,6 +35,6 @@ func (c *Client) Stats() Stats {
 		Operations: s.Operations, InFlight: s.InFlight,
 		Conflicts: s.Conflicts, Retries: c.retries.Load(), UnknownOutcomes: s.UnknownOutcomes,
 		Merged: s.Shared.Commits, ShortReads: s.Coordinator.ShortReads, LongReads: s.Coordinator.LongReads,
-		HotCommits: s.Coordinator.Last, Pipelined: c.pipelined.Load(),
+		HotCommits: s.Coordinator.Last, Pipelined: c.pipelined.Load(), Withdrawn: s.Coordinator.Withdrawn,
 	}
 }

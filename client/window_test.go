@@ -49,7 +49,7 @@ func TestWritesWaitAtTheLimit(t *testing.T) {
 }
 
 // A shard that stays down holds the low-water mark back only for a while. Then the other shards
-// take any number of writes, and further ones to that shard fail at once.
+// take any number of writes, and further ones to that shard wait for it.
 func TestWritesDoNotWaitForAShardThatStaysDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 3)
@@ -60,7 +60,7 @@ func TestWritesDoNotWaitForAShardThatStaysDown(t *testing.T) {
 		putMany(t, db, f.keyAt(0, "full"), twopc.MaxRecords).Wait()
 		must(t, db.Put(within(t, 4*time.Second), f.keyAt(2, "free"), nil))
 		putMany(t, db, f.keyAt(0, "full"), twopc.MaxRecords+1).Wait()
-		if err := db.Put(t.Context(), f.keyAt(1, "down"), nil); !errors.Is(err, client.ErrOverloaded) {
+		if err := db.Put(within(t, time.Second), f.keyAt(1, "down"), nil); !failedAt(err, client.ErrUnavailable, 1) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("a write to the shard that is down: %v", err)
 		}
 	})

@@ -65,6 +65,12 @@ func (x *stranger) overhear(m *wire.Frame) {
 		if twopc.PrepareBody.Decode(m.Body, &p) == nil {
 			x.forge(p.ID, []twopc.Secret{{1}, twopc.Secret(p.Secrets.Commit), twopc.Secret(p.Secrets.Abort)})
 		}
+	case wire.KindResolve:
+		var r twopc.Resolve
+		if twopc.ResolveBody.Decode(m.Body, &r) == nil && r.Withdraw != (twopc.Secret{}) {
+			x.forge(r.ID, []twopc.Secret{r.Withdraw}) // binding votes may have ignored the withdrawal
+			x.send(m.Group, m.Kind, append([]byte(nil), m.Body...))
+		}
 	case wire.KindCommit:
 		var c twopc.Commit
 		if twopc.CommitBody.Decode(m.Body, &c) == nil {

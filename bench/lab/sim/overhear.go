@@ -62,7 +62,7 @@ func (p *process) overhearRequests(data []byte) {
 	if a := p.program.s.c.access; a != nil {
 		cipher = a.requests
 	}
-	eachFrame(data, cipher, p.overhearRequest, wire.KindSubmit, wire.KindPrepare, wire.KindPropose, wire.KindCommit, wire.KindAbort)
+	eachFrame(data, cipher, p.overhearRequest, wire.KindSubmit, wire.KindPrepare, wire.KindPropose, wire.KindCommit, wire.KindAbort, wire.KindResolve)
 }
 
 func (p *process) overhearRequest(f *wire.Frame) {

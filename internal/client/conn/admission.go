@@ -28,7 +28,7 @@ const (
 //
 // Lanes share no budget. So no shard uses up what others need, small calls pass large ones, and
 // large ones do not starve. A call for several shards waits once in the lane of each that is full,
-// and holds nothing meanwhile.
+// and holds nothing meanwhile. So does a commit in the lane of a shard that is down.
 type admission struct {
 	coord *share.Coordinator
 	lanes map[laneID]*lane
@@ -108,10 +108,22 @@ func (a *admission) obstacle(now wire.Time, k *Call) *lane {
 			return c.lane
 		}
 	}
+	if cause, down := a.outage(now, k); down {
+		return k.claimAt(cause.Group).lane
+	}
 	if at, ok := a.coord.MakeRoom(now, k.class, k.shards); !ok {
 		return k.claimAt(at).lane
 	}
 	return nil
+}
+
+// outage returns why a call must wait for a shard that is down, if it would hold locks or a turn at
+// its other shards meanwhile.
+func (a *admission) outage(now wire.Time, k *Call) (coordinator.Cause, bool) {
+	if !k.several || k.class == coordinator.ClassRead && k.kind != Turn {
+		return coordinator.Cause{}, false
+	}
+	return a.coord.Down(now, k.class, k.shards...)
 }
 
 // claimAt returns a claim of a call that has not started.
@@ -121,9 +133,6 @@ func (k *Call) claimAt(g wire.GroupID) *claim { return &k.claims[slices.Index(k.
 func (a *admission) isOpen(now wire.Time, l *lane) bool {
 	if l.size >= large && a.spent >= turnCost {
 		return false
-	}
-	if l.several && l.class != coordinator.ClassRead && l.used+l.overdue > 0 && a.coord.StuckAt(now, l.shard) >= downAfter {
-		return false // a further commit would only lock keys at its other shards, and keep them busy
 	}
 	if l.purpose == beginsUpdate && a.waiting > 0 {
 		// While commits wait, further reads would only become outdated.

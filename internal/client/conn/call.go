@@ -33,7 +33,7 @@ const (
 // Call is one operation of one goroutine. Take it from [Conn.NewCall], and set the fields of its
 // kind. It belongs to the connection during [Conn.Do], with all that it refers to.
 type Call struct {
-	How     ReadOptions        // of Read; ConfirmLater also of Scan
+	How     ReadOptions        // of Read; ConfirmLater and During also of Scan
 	Keys    [][]byte           // of Read
 	Pages   []coordinator.Page // of Scan
 	Work    txn.Work           // of Commit
@@ -60,6 +60,8 @@ type Call struct {
 	token      uint64        // identifies the call to the coordinator
 	completed  chan struct{} // has a buffer of one
 	stage      stage
+	cancelled  bool  // its caller has left, so it is not sent again
+	retried    bool  // an outage has ended an earlier attempt
 	prev, next *Call // in the list of its stage
 
 	demand
@@ -88,6 +90,7 @@ type ReadOptions struct {
 	Age       wire.Duration
 	Alone     bool          // it shares no request, because it may wait for a lock
 	Turn      uint64        // the rank of a pipelined turn whose tentative values it takes, or 0
+	During    uint64        // the rank of the turn in which its transaction runs, or 0
 	At        txn.Timestamp // 0 is the present
 	// TimeOfDay means that At was read from a clock. Otherwise it is the time of a commit.
 	TimeOfDay bool

@@ -28,12 +28,23 @@ func (c *Conn) begin(now wire.Time, k *Call) {
 		c.single.Store(0)
 	}
 	k.class = c.classOf(k)
+	if rank := k.rank(); rank != 0 {
+		c.coord.UseInTurn(now, rank, k.shards)
+	}
 	switch full := c.admission.add(now, k); {
 	case full == nil:
 		c.start(now, k)
 	case full.waiting.len > maxWaiting:
 		c.refuse(now, k)
 	}
+}
+
+// rank returns the rank of the turn in which a call is made, or 0.
+func (k *Call) rank() uint64 {
+	if k.Turn != nil {
+		return k.Turn.Rank
+	}
+	return k.How.During
 }
 
 // classOf returns which limits of the coordinator apply to a call.
@@ -114,7 +125,7 @@ func (u *UsersCall) start(now wire.Time, token uint64, coord *coordinator.Coordi
 
 // cancel completes a call that waits, or lets the coordinator complete one that runs.
 func (c *Conn) cancel(now wire.Time, k *Call) {
-	c.probe.cancelled = true
+	c.probe.cancelled, k.cancelled = true, true
 	switch {
 	case k.stage == waiting:
 		c.refuse(now, k)
@@ -132,7 +143,14 @@ func (c *Conn) refuse(now wire.Time, k *Call) {
 		Group:  done.Group,
 		Detail: fmt.Sprintf("nothing was sent: %d such requests wait for the shard in this client", k.waitsIn.waiting.len),
 	}
+	outage, down := c.coord.Down(now, k.class, k.shards...)
 	switch _, hasRoom := c.coord.MakeRoom(now, k.class, k.shards); {
+	case down:
+		done.Result, done.Outage = coordinator.ResultCancelled, true
+		if outage.Detail == "" && !k.retried {
+			outage.Detail = done.Cause.Detail
+		}
+		done.Group, done.Cause = outage.Group, outage
 	case c.coord.StuckAt(now, done.Group) >= downAfter:
 		done.Result = coordinator.ResultCancelled
 		done.Cause.Silent = true
@@ -152,9 +170,27 @@ func (c *Conn) complete(now wire.Time, all []coordinator.Completion) {
 		done := &all[i]
 		k := c.pending.Take(done.Token)
 		c.admission.remove(now, k, done.Result == coordinator.ResultCommitted || done.Result == coordinator.ResultValues)
+		if done.Outage && k.kind != Outcome {
+			c.retry(now, k, done)
+			continue
+		}
 		c.deliver(k, done)
 		c.pace.answered(now, k.kind)
 	}
+}
+
+// retry takes a call that has had no effect because of an outage. It waits in the lane of that
+// shard, and then gets a new ID.
+func (c *Conn) retry(now wire.Time, k *Call, done *coordinator.Completion) {
+	if k.cancelled {
+		done.Result = coordinator.ResultCancelled
+		c.deliver(k, done)
+		return
+	}
+	k.retried = true
+	k.findShards(k.Layout) // slots may have moved before it was started
+	c.begin(now, k)
+	c.turnDue = true
 }
 
 // deliver gives a call its result.

@@ -30,6 +30,7 @@ const (
 	requestOverhead             = wire.HeaderSize + 116
 	participantOverhead         = 20
 	credentialOverhead          = 9
+	withdrawalOverhead          = 25
 )
 
 // merger is the memory for merging the commits of a turn.
@@ -118,6 +119,9 @@ func (c *Coordinator) requestRoom(k *call) int {
 	overhead := requestOverhead + len(k.groups)*participantOverhead
 	if c.cfg.Credential != 0 {
 		overhead += credentialOverhead
+	}
+	if len(k.groups) > 1 {
+		overhead += withdrawalOverhead
 	}
 	if room := min(c.datagramBytes(), maxMergedBytes) - overhead; 2*slices.Max(k.bytes) <= room || !c.usesTrains() {
 		return room
@@ -262,6 +266,10 @@ func (c *Coordinator) endCommits(b *batch, done *coordinator.Completion) {
 			continue
 		}
 		k.batches, done.Part = k.batches[:0], part
+		if done.Outage { // the owner sends each part again when the shard serves
+			c.complete(k, done)
+			continue
+		}
 		switch done.Result {
 		case coordinator.ResultCommitted:
 			if len(b.members) > 1 {

@@ -14,7 +14,7 @@ import (
 // of one transaction. The same goes for one hot key below feature level 16.
 //
 // They may have different participants. Alone, one that waits for a shard would keep the counter
-// locked for the others, too.
+// locked for the others, too. If they are withdrawn, each is sent again alone.
 
 // maxCounterParts bounds the transactions that pass together.
 const maxCounterParts = 64

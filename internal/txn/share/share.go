@@ -342,7 +342,9 @@ func (c *Coordinator) Cancel(now wire.Time, token uint64) {
 		k.leaveBatches()
 	case k.state == lone:
 		c.lone = slices.DeleteFunc(c.lone, is)
-		if k.commits && !c.hasRoomFor(now, k) {
+		if cause, down := c.Down(now, coordinator.ClassWrite, k.groups...); down {
+			done.Group, done.Cause = cause.Group, cause
+		} else if k.commits && !c.hasRoomFor(now, k) {
 			done = coordinator.Completion{Result: coordinator.ResultOverloaded, Cause: c.NoRoom(now, coordinator.ClassWrite, k.groups)}
 		} else if i := slices.IndexFunc(k.failed, c.IsFinishing); i >= 0 {
 			done.Cause = c.CauseOfTransaction(k.failed[i])
@@ -432,7 +434,7 @@ func succeeded(done *coordinator.Completion) bool {
 
 // endAlone completes a call that was sent alone.
 func (c *Coordinator) endAlone(k *call, done *coordinator.Completion) {
-	if len(k.work.Writes) > 0 && len(k.failed) == 0 {
+	if len(k.work.Writes) > 0 && len(k.failed) == 0 && !done.Outage {
 		c.load.conflicts.add(done.Result == coordinator.ResultConflict)
 	}
 	if k.sent != 0 && succeeded(done) {

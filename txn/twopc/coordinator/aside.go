@@ -8,9 +8,10 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// A transaction that waits for a shard that is down holds the low-water mark back, and the client
-// soon reaches its limits at all other shards. So it is set aside: it goes on, but the mark passes
-// it. No participant may forget it because of that:
+// Some transactions have to wait for a shard that is down: a Submit, a commit that the shard has
+// yet to apply, and one that cannot be withdrawn. Each holds the low-water mark back, and the
+// client soon reaches its limits at all other shards. So it is set aside: it goes on, but the mark
+// passes it. No participant may forget it because of that:
 //
 //   - One that has answered from its disks, at [twopc.UnfinishedLevel], learns from each later
 //     request that the mark says nothing about it. It keeps a commit until the other participants
@@ -47,8 +48,11 @@ func (c *Coordinator) setAside(now wire.Time, after wire.Duration, needed func(w
 			return &first.participants[i]
 		}
 		c.launched.pop().resolveAll(now, c)
-		first.aside = true
+		first.aside, first.passed = true, true
 		c.aside++
+		if first.withdrawal.offered && first.stage == stageVoting {
+			c.votingAside = append(c.votingAside, first)
+		}
 		for i := range first.participants {
 			p := &first.participants[i]
 			p.group.records--
@@ -56,7 +60,7 @@ func (c *Coordinator) setAside(now wire.Time, after wire.Duration, needed func(w
 				p.group.aside.blocked++
 			}
 		}
-		c.launched.raiseMark(&c.pool)
+		c.aside += c.launched.raiseMark(&c.pool)
 	}
 	return nil
 }
@@ -84,35 +88,6 @@ func (p *participant) stopDeferring(now wire.Time, c *Coordinator) {
 		p.transaction.resolveAll(now, c)
 	default:
 		c.ask(now, p, p.deferred)
-	}
-}
-
-// hopeless reports whether it is of no use to wait for the participant's answer.
-func (p *participant) hopeless(now wire.Time) bool {
-	if p.group.route.Lost() {
-		return true
-	}
-	if p.request != nil {
-		return now.Sub(p.request.Begun()) >= stuckAfter
-	}
-	return now.Sub(p.transaction.begun) >= stuckAfter
-}
-
-// unasked reports whether the participant waits for its turn in resolveNext, or is the last one
-// and has waited too long for the others.
-func (p *participant) unasked(now wire.Time) bool {
-	if p == p.transaction.last && p.deferred != nil {
-		return p.transaction.isLate(now)
-	}
-	return p.transaction.cancelled && p.transaction.stage == stageVoting && p.vote == voteNone && p.request == nil
-}
-
-// resolveAll asks those participants at once, because the one before them may be down.
-func (t *transaction) resolveAll(now wire.Time, c *Coordinator) {
-	for i := range t.participants {
-		if p := &t.participants[i]; p.unasked(now) {
-			c.askOutcome(now, p, wire.KindResolve)
-		}
 	}
 }
 

@@ -194,6 +194,7 @@ func (t *transaction) withoutExpiry() *group {
 func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	if cause, blocked := t.blockedBy(); blocked {
 		c.abandon(t, ResultOverloaded, cause)
+		c.ready.Done[len(c.ready.Done)-1].Outage = true
 		return
 	}
 	if c.tooFarAhead(t) {
@@ -246,6 +247,9 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 			c.ask(now, p, requests[i])
 		}
 	}
+	if t.last != nil {
+		t.probeLast(now, c, 0)
+	}
 }
 
 // tooFarAhead reports whether too many transactions are above the low-water mark, of this client or
@@ -295,6 +299,7 @@ func (c *Coordinator) encode(t *transaction, early bool) []*request {
 	}
 	t.secrets = newSecrets(c.secrets)
 	hashes, provisional, rank := t.secrets.hashes(), c.takesProvisional(), t.expectWaiters()
+	withdrawal := t.offerWithdrawal()
 	for i := range t.participants {
 		p, req := &t.participants[i], requests[i]
 		p.additions = p.work.Additions()
@@ -302,7 +307,7 @@ func (c *Coordinator) encode(t *transaction, early bool) []*request {
 		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes, Parts: p.parts, Turn: rank}
 		body.After, body.Stamped = c.seen, stamped && !p.work.Empty()
 		body.Credential, body.Ownership = c.cfg.Credential, p.version
-		body.Unfinished = p.group.aside.last()
+		body.Unfinished, body.Withdrawal = p.group.aside.last(), withdrawal
 		body.Provisional, req.Held = provisional, !provisional
 		req.Kind, req.Body = wire.KindPrepare, twopc.PrepareBody.Append(req.Body, &body)
 		p.work = txn.Work{}

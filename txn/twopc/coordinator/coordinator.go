@@ -110,6 +110,8 @@ type Coordinator struct {
 	unfinished map[uint64]*transaction
 	launched   txnQueue
 	aside      int // the unfinished ones that have left launched, see aside.go
+	// votingAside has those of them that wait for votes, see remind.
+	votingAside []*transaction
 	// awaitingSession counts the transactions that were not sent yet.
 	awaitingSession int
 	// watching counts the operations that are rounds of watches.

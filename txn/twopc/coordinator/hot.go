@@ -39,7 +39,9 @@ func (h *hotKeys) learn(p *participant, r *txn.TxnReply) {
 	if p.hot != 0 && *h.cell(p.hot) == p.hot {
 		*h.cell(p.hot) = 0
 	}
-	if len(r.Hot) == 0 {
+	// If transaction recovery was faster than a last Prepare, it would be so again.
+	overtaken := p == p.transaction.last && r.Status == txn.StatusRefused && len(r.Key) == 0
+	if len(r.Hot) == 0 || overtaken {
 		return
 	}
 	if h.cells == nil {

@@ -70,12 +70,24 @@ func (all *turns) commitsInPipeline(t *transaction) *participant {
 	return p
 }
 
-// sendLast sends the last Prepare if all other votes are final.
-func (t *transaction) sendLast(now wire.Time, c *Coordinator) {
-	p := t.last
-	if p == nil || p.deferred == nil || t.yes < len(t.participants)-1 {
+// lastIsNext reports whether the last Prepare is unsent, and all other votes are final.
+func (t *transaction) lastIsNext() bool {
+	return t.last != nil && t.last.deferred != nil && t.yes == len(t.participants)-1
+}
+
+// offerLast sends the last Prepare if it is next, and if its shard serves.
+func (t *transaction) offerLast(now wire.Time, c *Coordinator) {
+	if !t.lastIsNext() {
 		return
 	}
+	t.probeLast(now, c, lateAfter+2*t.last.group.fastestAcross.took) // the other votes took time
+	if t.probe == nil {
+		t.sendLast(now, c)
+	}
+}
+
+func (t *transaction) sendLast(now wire.Time, c *Coordinator) {
+	p := t.last
 	var m twopc.Prepare
 	if err := twopc.PrepareBody.DecodeShared(p.deferred.Body, &m); err != nil {
 		panic("coordinator: cannot decode its own request: " + err.Error())
@@ -86,7 +98,44 @@ func (t *transaction) sendLast(now wire.Time, c *Coordinator) {
 	req.Body = twopc.PrepareBody.Append(req.Body, &m)
 	c.pool.putRequest(p.deferred)
 	c.stats.Last++
+	t.withdrawal.lastSent = true // the shard may commit at once
 	c.ask(now, p, req)
+}
+
+// probeLast asks the last participant whether it serves, unless it has just done so. Its Prepare
+// cannot be withdrawn, so one that went to a dead shard would keep all other keys locked. The probe
+// is a linearizable read without keys.
+func (t *transaction) probeLast(now wire.Time, c *Coordinator, margin wire.Duration) {
+	g := t.last.group
+	if t.probe != nil || !t.withdrawal.offered || c.sender.JustServed(now, g.route, margin) {
+		return
+	}
+	c.nonce++
+	req := c.pool.getRequest()
+	req.Kind, req.Group, req.nonce, req.prober, req.version = wire.KindRead, g.route, c.nonce, t, t.last.version
+	req.Body = txn.ReadRequestBody.Append(req.Body, &txn.ReadRequest{Nonce: req.nonce, Linearizable: true, Ownership: req.version})
+	t.probe, c.requests[req.nonce] = req, req
+	c.sender.Send(now, &req.Request)
+}
+
+// probed takes the end of a probe. A refusal by the leader counts as an answer, because the Prepare
+// will get the same one.
+func (t *transaction) probed(now wire.Time, c *Coordinator, cause Cause) {
+	t.dropProbe(c)
+	switch {
+	case cause.Reason == txn.ReasonDataLoss:
+		t.last.blame(cause)
+		t.withdraw(now, c)
+	case t.lastIsNext():
+		t.sendLast(now, c)
+	}
+}
+
+func (t *transaction) dropProbe(c *Coordinator) {
+	if t.probe != nil {
+		c.release(t.probe)
+		t.probe = nil
+	}
 }
 
 // isLate reports whether a transaction takes much longer than the distance of its shards explains.

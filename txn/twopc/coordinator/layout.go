@@ -226,13 +226,12 @@ func (c *Coordinator) forget(g *group) {
 // records by then. Otherwise the low-water mark would never rise again.
 func (c *Coordinator) answerForRemoved(now wire.Time) {
 	c.moves.removed = slices.DeleteFunc(c.moves.removed, func(g *group) bool {
-		all := slices.Clone(c.launched.all())
-		for _, p := range g.aside.all {
-			all = append(all, p.transaction)
-		}
-		for _, t := range all {
+		for _, seq := range slices.Sorted(maps.Keys(c.unfinished)) {
+			t := c.unfinished[seq]
 			if p := t.participant(g.id); p != nil && p.request != nil {
 				c.onMissing(now, p, txn.StatusNone)
+			} else if p != nil && p == t.last && t.probe != nil {
+				t.probed(now, c, Cause{})
 			}
 		}
 		return g.unfinished == 0

@@ -39,8 +39,8 @@ const entryTime = 5 * wire.Millisecond / 1000
 // stuckAfter is much longer than a transaction takes, even with a change of leader under load.
 const stuckAfter = 3 * wire.Second
 
-// lateAfter is the time after which a transaction is set aside if others need its room. A lost
-// request has been repeated twice by then.
+// lateAfter is the time after which a transaction is set aside if others need its room, and
+// withdrawn if others need its keys. A lost request has been retransmitted twice by then.
 const lateAfter = 100 * wire.Millisecond
 
 // maxOutcomes bounds the outcomes that are kept of transactions whose callers did not get them.
@@ -118,7 +118,7 @@ func (c *Coordinator) HasRoom(now wire.Time, class Class) bool {
 
 // MakeRoom is [Coordinator.HasRoom] for an operation at some groups, of which there must be one.
 // It sets aside the late transactions of other groups that are in the way. Without room, it returns
-// the group to wait for.
+// the group to wait for. Nobody waits for a group that has lost its data: the operation fails.
 func (c *Coordinator) MakeRoom(now wire.Time, class Class, groups []wire.GroupID) (at wire.GroupID, ok bool) {
 	limit := c.limitFor(class == ClassDelete)
 	if len(c.operations) >= limit.callers {
@@ -133,7 +133,7 @@ func (c *Coordinator) MakeRoom(now wire.Time, class Class, groups []wire.GroupID
 		}
 		if p := c.groups[id].aside.blocker(); p != nil {
 			p.stopDeferring(now, c)
-			return id, p.hopeless(now)
+			return id, p.group.route.Lost()
 		}
 	}
 	if _, full := limit.reached(c, groups); !full {
@@ -142,7 +142,7 @@ func (c *Coordinator) MakeRoom(now wire.Time, class Class, groups []wire.GroupID
 	blocker := c.setAside(now, lateAfter, func(g wire.GroupID) bool { return slices.Contains(groups, g) })
 	at, full := limit.reached(c, groups)
 	if full && blocker != nil {
-		return blocker.group.id, blocker.hopeless(now)
+		return blocker.group.id, blocker.group.route.Lost()
 	}
 	return at, !full
 }

@@ -31,6 +31,9 @@ func (c *Coordinator) CommitMerged(now wire.Time, token uint64, works []txn.Work
 func (c *Coordinator) MayMergeSums(now wire.Time, work *txn.Work) bool {
 	parts := c.split(work)
 	return len(parts) > 1 && !slices.ContainsFunc(parts, func(p Part) bool {
+		if _, down := c.Down(now, ClassWrite, p.Group); down {
+			return true
+		}
 		return c.unusable(p.Group) || c.Level(p.Group) < twopc.SumsLevel || !c.group(p.Group).ready(now, c.cfg.SessionIdle, false)
 	})
 }

@@ -5,12 +5,13 @@ import (
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/route"
 )
 
 // commit handles the last yes-vote, or the news that the transaction is committed. The caller gets
-// its answer before the participants learn the outcome, because no vote can be withdrawn.
+// its answer before the participants learn the outcome: only this coordinator could withdraw.
 func (c *Coordinator) commit(now wire.Time, t *transaction) {
-	c.across.votingEnds(t)
+	t.endVoting(c)
 	t.enter(stageCommitting)
 	c.seen = max(c.seen, t.time)
 	if t.reported == 0 {
@@ -30,9 +31,10 @@ func (c *Coordinator) commit(now wire.Time, t *transaction) {
 func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 	t := p.transaction
 	p.vote = voteAborted
+	p.excuse()
 	c.dropRequest(p)
 	t.abortedBy = p.group.id
-	c.across.votingEnds(t)
+	t.endVoting(c)
 	t.enter(stageAborting)
 	if t.reported == 0 {
 		c.ways.countTime(now, t)
@@ -42,13 +44,18 @@ func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 		c.refusedVersion(now, p.group.id, p.version)
 	}
 	done := conflict(p, r)
-	if done.Result == ResultRejected {
+	t.explainWithdrawal(&done, r)
+	if done.Cause != (Cause{}) {
 		t.cause = done.Cause
 	} else if t.rejected != (Cause{}) {
 		done.Result, done.Group = ResultRejected, t.rejected.Group
 		t.cause = t.rejected
 	}
 	c.setOutcome(t, done)
+	if t.needsNoRecords() {
+		t.leaveGroups()
+		c.aside += c.launched.raiseMark(&c.pool)
+	}
 	c.askAll(now, t, wire.KindAbort)
 }
 
@@ -59,6 +66,8 @@ func conflict(p *participant, r *txn.TxnReply) Completion {
 		done.Result, done.Cause = ResultRejected, Cause{Group: p.group.id, Reason: txn.ReasonDenied, Detail: string(r.Denial)}
 	} else if r.Failure != 0 {
 		done.Result = ResultFailed
+	} else if r.Stranded {
+		done.Cause = route.Stranded(p.group.id, r.Awaits)
 	}
 	return done
 }
@@ -71,7 +80,7 @@ func (c *Coordinator) becomeUncertain(now wire.Time, p *participant, status txn.
 	c.dropRequest(p)
 	t.abortedBy = p.group.id
 	t.cause = Cause{Group: p.group.id, Status: status}
-	c.across.votingEnds(t)
+	t.endVoting(c)
 	t.enter(stageUncertain)
 	c.askAll(now, t, wire.KindResolve)
 }
@@ -89,6 +98,7 @@ func (c *Coordinator) askAll(now wire.Time, t *transaction, kind wire.Kind) {
 // finishParticipant records the last answer of a participant.
 func (c *Coordinator) finishParticipant(p *participant, last vote) {
 	p.vote = last
+	p.excuse()
 	c.dropRequest(p)
 	c.finishIfDone(p.transaction)
 }
@@ -112,33 +122,49 @@ func (c *Coordinator) finishIfDone(t *transaction) {
 
 // retire finishes a transaction and raises the low-water mark.
 func (c *Coordinator) retire(t *transaction) {
-	c.across.votingEnds(t)
+	t.endVoting(c)
+	if !t.needsNoRecords() {
+		t.leaveGroups()
+	}
 	t.enter(stageFinished)
 	delete(c.unfinished, t.seq)
+	if t.passed {
+		c.aside--
+	}
+	c.aside += c.launched.raiseMark(&c.pool)
+}
+
+// leaveGroups records that no group has to keep the transaction, or its session, any more.
+func (t *transaction) leaveGroups() {
 	for i := range t.participants {
 		p := &t.participants[i]
-		if p.group.unfinished--; t.aside {
+		p.group.unfinished--
+		if t.aside {
 			p.group.aside.remove(p)
 		}
 	}
-	if t.aside {
-		c.aside--
-	}
-	c.launched.raiseMark(&c.pool)
+	t.aside = false
 }
 
-// raiseMark lets the low-water mark pass the transactions that are finished.
-func (q *txnQueue) raiseMark(free *pool) {
-	for q.len() > 0 && q.first().stage == stageFinished {
+// raiseMark lets the low-water mark pass the transactions that are finished, or that need no
+// records any more. It returns how many of them are unfinished.
+func (q *txnQueue) raiseMark(free *pool) (unfinished int) {
+	for q.len() > 0 && (q.first().stage == stageFinished || q.first().needsNoRecords()) {
 		below := q.pop()
 		for i := range below.participants {
 			below.participants[i].group.records--
-			if below.participants[i].request != nil {
+			if below.participants[i].request != nil && below.stage == stageFinished {
 				panic("coordinator: a finished transaction has an unanswered request")
 			}
 		}
-		free.putTransaction(below)
+		if below.stage == stageFinished {
+			free.putTransaction(below)
+		} else {
+			below.passed = true
+			unfinished++
+		}
 	}
+	return unfinished
 }
 
 // setOutcome records the outcome and completes the operations that wait for it. If the caller of
@@ -191,30 +217,10 @@ func (c *Coordinator) cancelTransaction(now wire.Time, t *transaction, cause Cau
 	if t.stage != stageVoting {
 		return // the participants are being asked already
 	}
-	t.cancelled = true
-	for i := range t.participants {
-		c.dropRequest(&t.participants[i])
-	}
-	if c.resolveNext(now, t); t.aside {
-		t.resolveAll(now, c)
-	}
-}
-
-// resolveNext asks the participants that have not voted to refuse, one after the other. The first
-// refusal aborts the transaction. If all turn out to have voted yes, it is committed.
-func (c *Coordinator) resolveNext(now wire.Time, t *transaction) {
-	if slices.ContainsFunc(t.participants, func(p participant) bool { return p.request != nil }) {
-		return
-	}
-	if t.last != nil && t.last.vote == voteNone { // one of the others may be down
-		c.askOutcome(now, t.last, wire.KindResolve)
-		return
-	}
-	for i := range t.participants {
-		if p := &t.participants[i]; p.vote == voteNone {
-			c.askOutcome(now, p, wire.KindResolve)
-			return
-		}
+	if t.canWithdraw() {
+		t.withdraw(now, c)
+	} else {
+		t.seekRefusal(now, c)
 	}
 }
 

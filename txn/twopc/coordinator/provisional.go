@@ -18,11 +18,12 @@ type acrossShards struct {
 	reported int
 }
 
-// votingEnds is called before a transaction enters another stage.
-func (a *acrossShards) votingEnds(t *transaction) {
+// endVoting is called before a transaction enters another stage.
+func (t *transaction) endVoting(c *Coordinator) {
 	if t.stage == stageVoting && t.reported != 0 && len(t.participants) > 1 {
-		a.reported--
+		c.across.reported--
 	}
+	t.dropProbe(c)
 }
 
 // AwaitsVotes reports whether a transaction holds locks until further replies are stepped, although

@@ -83,13 +83,14 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 	}
 	if p.request != nil && !r.Awaited { // a repeated vote answers no request
 		p.request.Answered(now, from.Replica)
+		p.noteAnswer()
 	}
 	g.repliesEarly = r.Early
 	c.ways.countVote(now, p, r.Status)
 	if r.Saves > 0 {
 		g.earlySaves = r.Saves
 	}
-	if p.session == g.session {
+	if p.session == g.session && !t.withdrawal.begun { // that answer may come after a long outage
 		g.usedAt = now // onMissing drops the session if it has expired
 		// A late reply may have a lower level. The level of another session means nothing, because
 		// a group that has lost its data begins at the first level again.
@@ -162,13 +163,16 @@ func (c *Coordinator) onYes(now wire.Time, p *participant, r *txn.TxnReply) {
 		if t.yes == len(t.participants) {
 			c.commit(now, t)
 		} else if t.cancelled {
-			c.resolveNext(now, t)
+			t.resolveNext(now, c)
 		} else {
 			c.decideEarly(now, t)
-			c.abortIfOverloaded(now, t)
+			t.abortIfOverloaded(now, c)
 			c.sendDeferred(now, t)
-			t.sendLast(now, c)
+			t.offerLast(now, c)
 		}
+	case t.stage == stageWithdrawing:
+		// The vote is an old one, or it is binding. Then transaction recovery settles it.
+		c.sender.Postpone(now, &p.request.Request, recoveryPause)
 	case t.stage == stageUncertain && t.lostState:
 		// Nobody knows the vote of the participant that lost its state. The others settle the
 		// transaction by transaction recovery.
@@ -187,7 +191,7 @@ func (c *Coordinator) onYes(now wire.Time, p *participant, r *txn.TxnReply) {
 // final.
 func (c *Coordinator) onAborted(now wire.Time, p *participant, r *txn.TxnReply) {
 	switch t := p.transaction; t.stage {
-	case stageVoting:
+	case stageVoting, stageWithdrawing:
 		c.abort(now, p, r)
 	case stageUncertain:
 		if r.Status == txn.StatusRefused && p.request.Kind == wire.KindAbort {
@@ -206,10 +210,11 @@ func (c *Coordinator) onAborted(now wire.Time, p *participant, r *txn.TxnReply) 
 
 func (c *Coordinator) onCommitted(now wire.Time, p *participant, r *txn.TxnReply) {
 	switch t := p.transaction; t.stage {
-	case stageVoting, stageUncertain:
+	case stageVoting, stageUncertain, stageWithdrawing:
 		// It is the only participant, or transaction recovery has committed the transaction.
 		t.time, p.sums = r.Time, r.Sums
 		p.vote = voteCommitted
+		p.excuse()
 		c.dropRequest(p)
 		c.commit(now, t)
 	case stageCommitting:

@@ -8,8 +8,8 @@ import (
 	"github.com/anodekv/anode/txn/route"
 )
 
-// request is one request to one group. At most one of read, lookup and participant is set. All are
-// nil if the request opens or ends a session.
+// request is one request to one group. At most one of read, lookup, participant and prober is set.
+// All are nil if the request opens or ends a session.
 type request struct {
 	route.Request
 	nonce uint64 // of reads and validations
@@ -27,6 +27,7 @@ type request struct {
 	part        *turn.Part         // where that to a request for a turn goes
 	lookup      *lookup
 	participant *participant
+	prober      *transaction // see probeLast
 }
 
 // firstCause returns the first known cause of some unanswered requests.
@@ -73,14 +74,14 @@ func (c *Coordinator) onRefusal(now wire.Time, from Target, body []byte) {
 	case r.Reason == txn.ReasonDataLoss:
 		c.dataLost(now, req)
 	case r.Reason == txn.ReasonOverloaded && req.Kind == wire.KindPrepare:
-		c.abortIfOverloaded(now, req.participant.transaction)
+		req.participant.transaction.abortIfOverloaded(now, c)
 	}
 }
 
 // abortIfOverloaded aborts a transaction that holds locks while an overloaded participant keeps
 // refusing it. Otherwise transaction recovery would abort it, and count it as abandoned by this
 // host. Then the other participants would refuse the host, too, and so on without end.
-func (c *Coordinator) abortIfOverloaded(now wire.Time, t *transaction) {
+func (t *transaction) abortIfOverloaded(now wire.Time, c *Coordinator) {
 	if t.reported != 0 || now.Sub(t.begun) < maxOverloadedWait {
 		return
 	}
@@ -99,6 +100,8 @@ func (c *Coordinator) dataLost(now wire.Time, req *request) {
 	switch g := c.groups[req.Group.ID]; {
 	case req.read != nil:
 		c.endRead(req.read, Completion{Result: ResultRejected, Group: req.Group.ID, Cause: req.Cause})
+	case req.prober != nil:
+		req.prober.probed(now, c, req.Cause)
 	case req == g.opening:
 		for len(g.waiting) > 0 {
 			c.abandon(g.waiting[0], ResultRejected, req.Cause)
@@ -145,6 +148,8 @@ func (c *Coordinator) rejected(now wire.Time, req *request) {
 	switch {
 	case req.read != nil:
 		c.endRead(req.read, Completion{Result: ResultRejected, Group: req.Group.ID, Cause: req.Cause})
+	case req.prober != nil:
+		req.prober.probed(now, c, req.Cause)
 	case req.participant != nil && (req.Kind == wire.KindSubmit || req.Kind == wire.KindPrepare):
 		c.rejectTransaction(now, req.participant, req.Cause)
 	case req.Cause.Reason == txn.ReasonDenied && req.Kind == wire.KindOpenSession:

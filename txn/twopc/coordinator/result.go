@@ -116,6 +116,9 @@ type Completion struct {
 	Failure txn.Failure
 	// Blocked is that of [txn.TxnReply].
 	Blocked bool
+	// Outage means that nothing was applied because Group does not serve. The same work can be sent
+	// again when [Coordinator.Down] allows it.
+	Outage bool
 	// Reserved: other reads for update wait for this transaction to commit or validate.
 	Reserved bool
 	// Sums are the results of the additions: by group, and then in the order of the writes.
@@ -166,6 +169,8 @@ type Stats struct {
 	ShortReads, LongReads uint64
 	// Last counts the transactions that their last participant was asked to commit at once.
 	Last uint64
+	// Withdrawn counts the transactions whose votes the coordinator has asked back.
+	Withdrawn uint64
 	// Delayed counts the transactions whose Commits could wait for later requests.
 	Delayed uint64
 	// Ignored counts ignored messages by reason. Its index is an [Ignored].

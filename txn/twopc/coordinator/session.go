@@ -53,6 +53,8 @@ type group struct {
 	// each.
 	records int
 	aside   asideAt
+
+	lateness lateness
 }
 
 func (c *Coordinator) group(id wire.GroupID) *group {

@@ -13,10 +13,10 @@ import (
 
 // stage is the state of a transaction.
 //
-//	new ──> voting ──┬────────────────┬──> committing ──┐
-//	 │        │      └──> uncertain ──┤                 ├──> finished
-//	 │        │               │       └──> aborting ────┤
-//	 └────────┴───────────────┴─────────────────────────┘
+//	new ──> voting ──┬───────────────────┬──> committing ──┐
+//	 │        │      └──> uncertain or ──┤                 ├──> finished
+//	 │        │           withdrawing    └──> aborting ────┤
+//	 └────────┴───────────────┴────────────────────────────┘
 type stage uint8
 
 const (
@@ -27,6 +27,9 @@ const (
 	// stageUncertain means that a participant has no record of it. The coordinator asks the others
 	// for the outcome.
 	stageUncertain
+	// stageWithdrawing means that the participants are asked to give their votes back. From then on
+	// a yes proves nothing.
+	stageWithdrawing
 	// stageCommitting means that it is committed, and that participants still have to learn this.
 	stageCommitting
 	// stageAborting means that it is aborted, and that participants still have to learn this.
@@ -35,17 +38,18 @@ const (
 	stageFinished
 )
 
-var stageNames = [...]string{"new", "voting", "uncertain", "committing", "aborting", "finished"}
+var stageNames = [...]string{"new", "voting", "uncertain", "withdrawing", "committing", "aborting", "finished"}
 
 func (s stage) String() string { return stageNames[s] }
 
 var nextStages = [...][]stage{
-	stageNew:        {stageVoting, stageFinished},
-	stageVoting:     {stageUncertain, stageCommitting, stageAborting, stageFinished},
-	stageUncertain:  {stageCommitting, stageAborting, stageFinished},
-	stageCommitting: {stageFinished},
-	stageAborting:   {stageFinished},
-	stageFinished:   {},
+	stageNew:         {stageVoting, stageFinished},
+	stageVoting:      {stageUncertain, stageWithdrawing, stageCommitting, stageAborting, stageFinished},
+	stageWithdrawing: {stageCommitting, stageAborting, stageFinished},
+	stageUncertain:   {stageCommitting, stageAborting, stageFinished},
+	stageCommitting:  {stageFinished},
+	stageAborting:    {stageFinished},
+	stageFinished:    {},
 }
 
 // vote is what a participant has reported.
@@ -93,6 +97,9 @@ type participant struct {
 	cells [wire.ProposalCells]wire.Cell // of the work, if it was proposed
 	// logged means that its log has answered the proposal.
 	logged bool
+	// late means that the transaction was withdrawn because of it, and that it has not answered
+	// since.
+	late bool
 }
 
 // transaction is a transaction with writes. It lives from the caller's Commit until no participant
@@ -123,6 +130,10 @@ type transaction struct {
 	rank uint64
 	// last is the participant that votes after all others, or nil. See last.go.
 	last *participant
+	// probe is the unanswered question whether the last participant serves, or nil.
+	probe *request
+	// withdrawal is what withdraw.go knows about the transaction.
+	withdrawal withdrawal
 	// hurried means that a request waits for its locks at some participant. urgent means that
 	// the leaders expect that.
 	hurried, urgent bool
@@ -130,8 +141,9 @@ type transaction struct {
 	resubmitted bool
 	// cancelled means that the caller is gone. No further participant prepares it.
 	cancelled bool
-	// aside means that the low-water mark has passed it, see aside.go.
-	aside bool
+	// passed means that the low-water mark has passed it unfinished. aside means that its
+	// participants must keep it nevertheless, see aside.go.
+	passed, aside bool
 	// merged means that it has the parts of several callers, and left that one of them is gone.
 	merged, left bool
 	// rejected is the final refusal of a request, after which a participant was asked to abort.
@@ -187,10 +199,16 @@ func (t *transaction) lastCause() Cause {
 		return firstCause([]*request{t.waitingFor.opening})
 	}
 	var requests []*request
+	if t.probe != nil {
+		requests = append(requests, t.probe)
+	}
 	for i := range t.participants {
 		if req := t.participants[i].request; req != nil {
 			requests = append(requests, req)
 		}
+	}
+	if t.withdrawal.cause != (Cause{}) {
+		return t.withdrawal.cause
 	}
 	if len(requests) > 0 {
 		return firstCause(requests)
@@ -235,11 +253,15 @@ func (c *Coordinator) askOutcome(now wire.Time, p *participant, kind wire.Kind) 
 // appendResolve appends the question about a transaction of this client.
 func (c *Coordinator) appendResolve(dst []byte, p *participant) []byte {
 	t := p.transaction
-	return twopc.ResolveBody.Append(dst, &twopc.Resolve{ID: c.id(t), Session: p.session, Credential: c.cfg.Credential, Undecidable: t.lostState})
+	m := twopc.Resolve{ID: c.id(t), Session: p.session, Credential: c.cfg.Credential, Undecidable: t.lostState || t.withdrawal.stranded}
+	if t.stage == stageWithdrawing {
+		m.Withdraw = t.secrets.withdraw
+	}
+	return twopc.ResolveBody.Append(dst, &m)
 }
 
-// secrets are the two secrets of one transaction.
-type secrets struct{ commit, abort twopc.Secret }
+// secrets are the secrets of one transaction.
+type secrets struct{ commit, abort, withdraw twopc.Secret }
 
 func (s *secrets) hashes() twopc.SecretHashes {
 	return twopc.SecretHashes{Commit: s.commit.Hash(), Abort: s.abort.Hash()}
@@ -248,5 +270,6 @@ func (s *secrets) hashes() twopc.SecretHashes {
 func newSecrets(random *rand.ChaCha8) (s secrets) {
 	_, _ = random.Read(s.commit[:]) // it never fails
 	_, _ = random.Read(s.abort[:])
+	_, _ = random.Read(s.withdraw[:])
 	return s
 }

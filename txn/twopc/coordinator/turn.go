@@ -20,6 +20,15 @@ type openTurn struct {
 	until  wire.Time
 	// pipelined means that its commit announces its writes at the only group.
 	pipelined bool
+	// needs are the groups of its transaction's latest operation.
+	needs []wire.GroupID
+}
+
+// spreadsOutage reports whether a turn keeps writers waiting at one group, while its transaction
+// needs another group that does not serve.
+func (t *openTurn) spreadsOutage(now wire.Time, c *Coordinator, needs []wire.GroupID) bool {
+	cause, down := c.Down(now, ClassRead, needs...)
+	return down && slices.ContainsFunc(t.groups, func(g wire.GroupID) bool { return g != cause.Group })
 }
 
 // turns are the open turns, by rank. dueAt is when to look after them.
@@ -96,6 +105,20 @@ func (c *Coordinator) ProlongTurn(rank uint64, by wire.Duration) {
 	}
 }
 
+// UseInTurn says which groups the next operation in a turn needs. If one of them does not serve,
+// the turn ends, so that writers at the other groups do not wait for the outage.
+func (c *Coordinator) UseInTurn(now wire.Time, rank uint64, groups []wire.GroupID) {
+	i, found := c.turns.search(rank)
+	if !found {
+		return
+	}
+	t := c.turns.open[i]
+	t.needs = append(t.needs[:0], groups...)
+	if t.spreadsOutage(now, c, groups) {
+		c.EndTurn(rank)
+	}
+}
+
 // used records that a transaction has succeeded at a group, which has ended its turn there.
 func (all *turns) used(rank uint64, at wire.GroupID) {
 	if i, found := all.search(rank); found {
@@ -121,19 +144,24 @@ func (c *Coordinator) tellTurn(t *openTurn, purpose turn.Purpose) {
 	}
 }
 
-// tickTurns ends the turns whose callers take too long, and shows that the others are in use. A
-// turn that waits for a shard which does not serve is left to expire at the other shards.
+// tickTurns ends the turns whose callers take too long, or need a group that does not serve. It
+// shows that the other turns are in use. A request for a turn at several groups ends without one
+// if a group does not serve, because the other groups would keep writers waiting meanwhile.
 func (c *Coordinator) tickTurns(now wire.Time) {
 	if len(c.turns.open) == 0 || now < c.turns.dueAt {
 		return
 	}
 	c.turns.dueAt = now.Add(remindEvery)
-	unserved := func(req *request) bool { return req.Cause != (Cause{}) && req.Cause.Reason != txn.ReasonQueued }
 	for _, t := range slices.Backward(c.turns.open) {
 		switch waits := c.operations[t.asking.token].read == t.asking; {
 		case !waits && now >= t.until:
 			c.EndTurn(t.rank)
-		case !slices.ContainsFunc(t.asking.requests, unserved):
+		case !waits && t.spreadsOutage(now, c, t.needs):
+			c.EndTurn(t.rank)
+		case waits && t.spreadsOutage(now, c, t.groups):
+			c.cancelRead(t.asking)
+			c.EndTurn(t.rank)
+		default:
 			c.tellTurn(t, turn.Alive)
 		}
 	}
