@@ -55,11 +55,7 @@ func newBystander(seed int64, t trouble) *bystander {
 	s.c.net.jitter /= 20
 	b := &bystander{simulation: s, caller: s.clients[0], trouble: t, bound: bystanderBound, lasts: troubleTime}
 	b.crowded = true
-	for i := 0; len(b.tags) < s.plan().Groups; i++ {
-		if tag := fmt.Sprintf("{%d}", i); int(s.c.groupOf([]byte(tag))) == len(b.tags) {
-			b.tags = append(b.tags, tag)
-		}
-	}
+	b.tags = s.c.hashTags()
 	return b
 }
 

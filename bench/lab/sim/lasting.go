@@ -39,9 +39,13 @@ type lasting struct {
 	puts []float64
 }
 
-// runLasting runs a seed with a lasting fault, or with a [bystander].
+// runLasting runs a seed with a lasting fault, with a [bystander], or with a [shardOutage].
 func runLasting(seed int64) (Report, error) {
-	i := int(uint64(seed) % uint64(len(lastingFaults)+len(troubles)))
+	i := int(uint64(seed) % uint64(len(shardFaults)+len(lastingFaults)+len(troubles)))
+	if i < len(shardFaults) {
+		return newShardOutage(seed, shardFaults[i]).run()
+	}
+	i -= len(shardFaults)
 	if i >= len(lastingFaults) {
 		return newBystander(seed, troubles[i-len(lastingFaults)]).run()
 	}
@@ -53,7 +57,11 @@ func lastingSituations() []Situation {
 	for _, t := range troubles {
 		all = append(all, Situation{t.situation(), always})
 	}
-	return all
+	for _, f := range shardFaults {
+		all = append(all, Situation{f.situation(), always})
+	}
+	all = append(all, within(enough, paymentUnavailable, paymentOutlasted)...)
+	return append(all, within(late, heldByDead, heldByReported, heldByLast)...)
 }
 
 func (l *lasting) run() (Report, error) { return l.finish(l.play()) }
@@ -99,10 +107,10 @@ func (l *lasting) play() error {
 }
 
 // leaderOf returns the replica that serves in the latest view of a group, or nil.
-func (l *lasting) leaderOf(g wire.GroupID) *hosted {
-	for _, s := range l.c.groups[g] {
-		if s.seen.Role.Serving && s.seen.LastNormal == l.c.views[g] {
-			return s
+func (s *simulation) leaderOf(g wire.GroupID) *hosted {
+	for _, r := range s.c.groups[g] {
+		if r.seen.Role.Serving && r.seen.LastNormal == s.c.views[g] {
+			return r
 		}
 	}
 	return nil

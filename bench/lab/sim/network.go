@@ -15,6 +15,8 @@ type network struct {
 	late            float64 // share of datagrams with a long delay
 	cut             map[[2]int]bool
 	bad             map[[2]int]badLink
+	// badPorts, if set, replaces bad for the datagrams between ports.
+	badPorts func(from, to *port) badLink
 	// parted has pairs of hosts whose base ports do not reach each other until some time.
 	parted          map[[2]int]wire.Time
 	sent, lost, dup uint64
@@ -94,6 +96,9 @@ func (n *network) send(from *port, to wire.Addr, data []byte) {
 
 func (n *network) deliver(from, to *port, data []byte) {
 	bad := n.bad[[2]int{from.host, to.host}]
+	if n.badPorts != nil {
+		bad = n.badPorts(from, to)
+	}
 	if bad.loss > 0 && n.w.chance(bad.loss) {
 		n.lost++
 		return
@@ -162,4 +167,5 @@ func (n *network) isolate(inside map[int]bool, hosts int, in, out bool) {
 func (n *network) heal() {
 	clear(n.cut)
 	clear(n.bad)
+	n.badPorts = nil
 }

@@ -1,0 +1,123 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+)
+
+// The exceptions: the transactions that may keep keys locked through an outage. A cold start is a
+// further one, which these runs do not have. Each is a situation, and counts transactions.
+const (
+	heldByDead     = "locks in an outage, of a client that has died"
+	heldByReported = "locks in an outage, of a commit that was reported"
+	heldByLast     = "locks in an outage, of a commit whose Last was sent"
+)
+
+// unnoticed is for how long after the start of an outage a near client may still report a commit or
+// send a Last. Until the loss window has passed, hanging disks do not show.
+const unnoticed = lossWindow + 50*wire.Millisecond
+
+// holders knows from the network to which payments the transactions with locks belong.
+type holders struct {
+	o         *shardOutage
+	byAccount map[string]*payment
+	sent      map[txn.ID]*sentPayments
+}
+
+// sentPayments is one transaction. It has several payments if it is merged.
+type sentPayments struct {
+	payments []*payment
+	// firstAt is when its first Prepare was sent, and lastAt when the one marked Last was, or 0.
+	firstAt, lastAt wire.Time
+	counted         bool
+}
+
+func (h *holders) start(o *shardOutage) {
+	*h = holders{o: o, byAccount: map[string]*payment{}, sent: map[txn.ID]*sentPayments{}}
+	o.c.net.tap = func(from *port, _ wire.Addr, data []byte) {
+		if from.host >= len(o.c.hosts) {
+			eachFrame(data, nil, h.overhear, wire.KindPrepare, wire.KindPropose)
+		}
+	}
+}
+
+func (h *holders) add(p *payment) { h.byAccount[p.account] = p }
+
+func (h *holders) overhear(f *wire.Frame) {
+	var m twopc.Prepare
+	if kind, body := unwrap(f.Kind, f.Body); kind != wire.KindPrepare || twopc.PrepareBody.Decode(body, &m) != nil {
+		return
+	}
+	t := h.sent[m.ID]
+	if t == nil {
+		t = &sentPayments{firstAt: h.o.w.now}
+		h.sent[m.ID] = t
+	}
+	if m.Last != 0 && t.lastAt == 0 {
+		t.lastAt = h.o.w.now
+	}
+	for _, w := range m.Work.Writes {
+		if p := h.byAccount[string(w.Key)]; p != nil && !slices.Contains(t.payments, p) {
+			t.payments = append(t.payments, p)
+		}
+	}
+}
+
+// of returns a transaction that has locked a key, or nil.
+func (h *holders) of(key string) (txn.ID, *sentPayments) {
+	leader := h.o.leaderOf(h.o.c.groupOf([]byte(key)))
+	if leader == nil {
+		return txn.ID{}, nil
+	}
+	id, _ := leader.engine.Participant().Holder([]byte(key))
+	return id, h.sent[id]
+}
+
+// excuses reports whether one of the exceptions has locked a key.
+func (h *holders) excuses(key string) bool {
+	_, t := h.of(key)
+	if t == nil {
+		return false
+	}
+	exception := t.exception(h.o.begins.Add(unnoticed + h.o.slack()))
+	if exception != "" && !t.counted {
+		t.counted = true
+		h.o.c.situations[exception]++
+	}
+	return exception != ""
+}
+
+// exception returns which one the transaction is, or "". Clients must have noticed the outage by a
+// time.
+func (t *sentPayments) exception(noticed wire.Time) string {
+	switch {
+	case slices.ContainsFunc(t.payments, func(p *payment) bool { return p.process.dead }):
+		return heldByDead
+	case t.lastAt != 0 && t.lastAt < noticed:
+		return heldByLast
+	case slices.ContainsFunc(t.payments, func(p *payment) bool { return p.committed() && p.ended < noticed }):
+		return heldByReported
+	}
+	return ""
+}
+
+func (h *holders) describe(key string) string {
+	id, t := h.of(key)
+	if t == nil {
+		return "no transaction has locked it"
+	}
+	text := fmt.Sprintf("it is locked by %v, sent at %.3f s", id, float64(t.firstAt)/1e9)
+	if t.lastAt != 0 {
+		text += fmt.Sprintf(" with a Last at %.3f s", float64(t.lastAt)/1e9)
+	}
+	for _, p := range t.payments {
+		if text += fmt.Sprint(", for ", p); p.ended != 0 {
+			text += fmt.Sprintf(", which has returned %v at %.3f s", p.err, float64(p.ended)/1e9)
+		}
+	}
+	return text
+}
