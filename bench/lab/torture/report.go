@@ -44,6 +44,8 @@ type Report struct {
 	Operations int    `json:"operations"`
 	Anomalies  int    `json:"anomalies"`
 	Settled    uint64 `json:"settled"`
+	// Withdrawn counts the votes that clients have taken back, because another shard did not vote.
+	Withdrawn uint64 `json:"withdrawn"`
 	// ColdStarts counts the new generations of shards after power losses, and Lost the acknowledged
 	// transactions that these have taken.
 	ColdStarts int `json:"cold_starts,omitempty"`

@@ -409,6 +409,7 @@ func (r *run) lookAt(all []*admin.NodeStatus) {
 		if v.Leads {
 			r.report.Configurations += int(v.Configuration)
 			r.report.Settled += v.Transactions.SettledCommits + v.Transactions.SettledAborts
+			r.report.Withdrawn += v.Transactions.Withdrawn
 		}
 	}
 	if fast, entries := entriesOf(all); entries > 0 {

@@ -40,6 +40,7 @@ type Sums struct {
 	Checked       int    `json:"checked"`
 	Operations    int    `json:"operations"`
 	Settled       uint64 `json:"settled"`
+	Withdrawn     uint64 `json:"withdrawn"`
 	Anomalies     int    `json:"anomalies"`
 }
 
@@ -64,6 +65,7 @@ func SumUp(runs []*Report) Sums {
 		s.Checked += r.Checked
 		s.Operations += r.Operations
 		s.Settled += r.Settled
+		s.Withdrawn += r.Withdrawn
 		s.Anomalies += r.Anomalies
 	}
 	return s
@@ -215,6 +217,7 @@ func (s *Sums) rows() [][]string {
 		{"leader changes", n(s.LeaderChanges)},
 		{"client processes killed", n(s.ClientsKilled)},
 		{"transactions of crashed clients that participants settled", n(s.Settled)},
+		{"votes that clients withdrew", fmt.Sprint(s.Withdrawn)},
 		{"packets dropped; corrupted; repeated; delayed",
 			n(s.Packets.Dropped) + "; " + n(s.Packets.Corrupted) + "; " + n(s.Packets.Repeated) + "; " + n(s.Packets.Delayed)},
 	}

@@ -19,7 +19,7 @@ func whole() *Summary {
 	for i := range 2 {
 		r := &Report{OK: true, Plan: Plan{Seed: uint64(10 + i), Replicas: 3 + 2*i, Shards: 2, Commit: commits[i], Way: KernelToggled, Lease: time.Duration(i) * 80 * time.Millisecond},
 			Limits: "control groups", Seconds: 1800, Rounds: 3, Faults: map[Kind]int{}, Skipped: 1, Packets: Packets{1, 2, 3, 4}, ClientsKilled: 2, LeaderChanges: 5,
-			FastShare: 0.5, Early: 40, Checked: 100, Operations: 300, Settled: 7}
+			FastShare: 0.5, Early: 40, Checked: 100, Operations: 300, Settled: 7, Withdrawn: 4}
 		for _, k := range Kinds() {
 			r.Faults[k] = 2
 		}
@@ -41,7 +41,7 @@ func TestRunsAreSummedUp(t *testing.T) {
 	s := SumUp(a.Runs)
 	if s.Seeds != 2 || s.Failed != 1 || s.Hours != 1 || s.Rounds != 6 || s.Injected != 4*len(Kinds()) || s.Faults[Wipe] != 4 || s.Skipped != 2 ||
 		s.Packets != (Packets{2, 4, 6, 8}) || s.Committed != 180 || s.Crashed[history.CrashPoints()[0].Name] != 2 || s.ClientsKilled != 4 ||
-		s.LeaderChanges != 10 || s.Checked != 200 || s.Operations != 600 || s.Settled != 14 || s.Anomalies != 3 || s.Merged != 60 {
+		s.LeaderChanges != 10 || s.Checked != 200 || s.Operations != 600 || s.Settled != 14 || s.Withdrawn != 8 || s.Anomalies != 3 || s.Merged != 60 {
 		t.Errorf("%+v", s)
 	}
 }
