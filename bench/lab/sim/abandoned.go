@@ -53,6 +53,7 @@ func (c *cluster) countSettled() {
 		if log.SettledLost > 0 {
 			c.situations[settledLost] += int(log.SettledLost)
 		}
+		c.situations[withdrawnVote] += int(log.Withdrawn)
 		c.situations[refusedLate] += int(log.RefusedLate)
 		c.situations[forgottenAgreed] += int(log.Forgotten)
 		c.situations[sessionsExpired] += int(log.Expired)

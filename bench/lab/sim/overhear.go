@@ -153,7 +153,7 @@ func (p *process) countCoordinator() {
 	s.checkEarly(p.coord.Coordinator)
 	all, shared := p.coord.Stats(), p.coord.Shared()
 	for name, n := range map[string]uint64{
-		earlyCommit: all.Early, commitDelayed: all.Delayed, lastCommit: all.Last,
+		earlyCommit: all.Early, commitDelayed: all.Delayed, lastCommit: all.Last, withdrawnByClient: all.Withdrawn,
 		sharedRead: shared.Reads, sharedSkipped: shared.Skipped, sharedOverdue: shared.Overdue,
 		mergedCommit: shared.Commits, mergedResent: shared.Resent, mergedLeft: shared.Left,
 	} {

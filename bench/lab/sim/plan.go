@@ -32,6 +32,8 @@ type Plan struct {
 	// Large says that some values have up to 40 kB. With OlderLevel, the replicas do not know the
 	// newest feature level until they restart.
 	Large, OlderLevel bool
+	// lastRelease says that this older level is that of the last release.
+	lastRelease bool
 	// Narrow says that links drop all datagrams above a size.
 	Narrow bool
 	// OnlyLevel, if not 0, is the feature level at which the groups stay. Like the release of that

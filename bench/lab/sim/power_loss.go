@@ -74,7 +74,7 @@ func (p *Plan) drawPower(seed int64) {
 	case 1:
 		p.Hosts, p.Groups = 3, 2+r.Intn(3)
 	}
-	p.Journal, p.AwaitSync, p.OlderLevel = true, r.Intn(4) == 0, false
+	p.Journal, p.AwaitSync, p.OlderLevel = true, r.Intn(4) == 0, p.lastRelease
 	p.Early = p.Early || p.AwaitSync && r.Intn(4) > 0
 	p.Kernel = KernelPlan{}
 	p.drawKernel(seed)

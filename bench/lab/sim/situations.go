@@ -19,6 +19,12 @@ const (
 
 const levelRaised = "feature level raised"
 
+// Situations of withdrawals.
+const (
+	withdrawnByClient = "transaction withdrawn by its client"
+	withdrawnVote     = "vote withdrawn in a log"
+)
+
 // Situation is a rare event. If many seeds do not produce it, they do not test it.
 type Situation struct {
 	Name string
@@ -55,7 +61,7 @@ func Situations(loss bool) (all []Situation) {
 		turnUsed, turnResent, turnHeld, turnDied, heldWrote, clientClosed, lockWaited, lockLost,
 		readOnlyOneRound, readOnlyValidated, readOnlyInSteps, scanOneRound, readByClient, readDeposed,
 		sharedRead, sharedSkipped, sharedOverdue, mergedCommit, mergedAcross, mergedSum, mergedResent, mergedLeft, mergedAsked,
-		lastCommit, pipelinedCommit,
+		lastCommit, pipelinedCommit, withdrawnByClient, withdrawnVote, lastReleaseRun,
 		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastMoment, pastTooOld, pastAbandons,
 		kernelAlone, kernelFencedBetween, kernelFenceFound, kernelGapResumed, kernelFullResumed, kernelSwitched, kernelDetached,
 		kernelClaimed, kernelClaimLost, kernelPlain, kernelStored, kernelRecorded, kernelCounted, kernelBroadcast, kernelFences, kernelExhausted,
@@ -67,7 +73,8 @@ func PowerSituations() []Situation {
 	return slices.Concat(within(always, sawLoss, coldStart, wholeKept), within(100, powerPartial, powerApart, writeLost),
 		within(soon, coldWithout, servedAlone, coldMerged, powerAll, powerSync, powerRecovering, powerForming, powerElecting, powerHung,
 			outageSeconds, outageMinutes, wholeLost, earlyCommit, diedSending, settledCommits, settledAborts, kernelStored,
-			sharedRead, mergedCommit, mergedAcross, mergedResent, lastCommit, pipelinedCommit, halfLost))
+			sharedRead, mergedCommit, mergedAcross, mergedResent, lastCommit, pipelinedCommit, halfLost,
+			withdrawnByClient, withdrawnVote, lastReleaseRun))
 }
 
 // accessSituations lists the situations of runs with access control.
@@ -117,7 +124,7 @@ func (c *cluster) countSituations(s *hosted, now *replica.State) {
 	c.countEarly(s, now)
 	if s.engine.Participant().Level() > was.Level && was.Level > 0 && was.Status == paxos.Normal {
 		c.situations[levelRaised]++
-		if c.plan.OlderLevel && was.Level < participant.NewestLevel && s.engine.Participant().Level() >= participant.NewestLevel {
+		if c.plan.Large && c.plan.OlderLevel && was.Level < participant.NewestLevel && s.engine.Participant().Level() >= participant.NewestLevel {
 			c.situations[largeUpgraded]++
 		}
 	}
