@@ -52,7 +52,8 @@ be carried out, and no shard may have keys of another.
 With --lasting, which excludes the others, the host of a leader gets one fault and keeps it. From 4 s
 on, each shard must serve 0.8 of what it serves when that host leads nothing. In other seeds, thousands
 of callers of one client wait, write in bulk, or call a dead, slow or full shard. Its small calls to a
-healthy shard must succeed in time, and its lock must stay.
+healthy shard must succeed in time, and its lock must stay. In yet others, one shard is down, slow or cut
+off, and clients go on with transactions that need it. Keys of the other shards must stay usable.
 
 With --shrink, the first failed seed is run again up to ` + strconv.Itoa(shrinkRuns) + ` times with less time, no crowd, fewer clients and fewer faults. The smallest
 run that fails is printed with the command that replays it.`

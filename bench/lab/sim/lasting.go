@@ -60,7 +60,7 @@ func lastingSituations() []Situation {
 	for _, f := range shardFaults {
 		all = append(all, Situation{f.situation(), always})
 	}
-	all = append(all, within(enough, paymentUnavailable, paymentOutlasted)...)
+	all = append(all, within(enough, paymentUnavailable, paymentOutlasted, withdrawnByClient, withdrawnVote)...)
 	return append(all, within(late, heldByDead, heldByReported, heldByLast)...)
 }
 

@@ -23,6 +23,9 @@ type paymentForm struct {
 var paymentForms = []paymentForm{
 	{name: "additions", call: update(addAll)},
 	{name: "reads and writes", call: update(rewriteAll)},
+	{name: "puts", call: update(func(ctx context.Context, tx *client.Txn, p *payment) error { // for the fast path
+		return cmp.Or(tx.Put(ctx, p.account, txn.Number(1)), tx.Put(ctx, p.payee, txn.Number(1)))
+	})},
 	{name: "conditions", call: update(func(ctx context.Context, tx *client.Txn, p *payment) error {
 		return cmp.Or(tx.AddWithin(ctx, p.account, 1, 0, math.MaxInt64), tx.PutIfAbsent(ctx, p.payee, txn.Number(1)))
 	})},

@@ -28,33 +28,51 @@ type holders struct {
 	sent      map[txn.ID]*sentPayments
 }
 
-// sentPayments is one transaction. It has several payments if it is merged.
+// sentPayments is one transaction. It has several payments if it is merged, and none if it finds
+// the moment of a reader.
 type sentPayments struct {
+	process  *process
 	payments []*payment
 	// firstAt is when its first Prepare was sent, and lastAt when the one marked Last was, or 0.
-	firstAt, lastAt wire.Time
-	counted         bool
+	// votedAt is when the faulty shard has sent a yes that arrives, or 0.
+	firstAt, lastAt, votedAt wire.Time
+	counted                  bool
 }
 
 func (h *holders) start(o *shardOutage) {
 	*h = holders{o: o, byAccount: map[string]*payment{}, sent: map[txn.ID]*sentPayments{}}
-	o.c.net.tap = func(from *port, _ wire.Addr, data []byte) {
-		if from.host >= len(o.c.hosts) {
-			eachFrame(data, nil, h.overhear, wire.KindPrepare, wire.KindPropose)
-		}
+	o.c.net.tap = h.tap
+}
+
+func (h *holders) tap(from *port, to wire.Addr, data []byte) {
+	o, net := h.o, h.o.c.net
+	if i := slices.IndexFunc(o.programs, func(p *program) bool { return p.port == from }); i >= 0 {
+		eachFrame(data, nil, func(f *wire.Frame) { h.overhear(o.programs[i].process, f) }, wire.KindPrepare, wire.KindPropose)
+	} else if o.isFaulty(from) && (net.badPorts == nil || net.badPorts(from, net.ports[to]).loss == 0) {
+		eachFrame(data, nil, h.overhearVote, wire.KindTxnReply)
+	}
+}
+
+func (h *holders) overhearVote(f *wire.Frame) {
+	var m txn.TxnReply
+	if txn.TxnReplyBody.Decode(f.Body, &m) != nil || m.Status != txn.StatusYes {
+		return
+	}
+	if t := h.sent[m.ID]; t != nil && t.votedAt == 0 {
+		t.votedAt = h.o.w.now
 	}
 }
 
 func (h *holders) add(p *payment) { h.byAccount[p.account] = p }
 
-func (h *holders) overhear(f *wire.Frame) {
+func (h *holders) overhear(from *process, f *wire.Frame) {
 	var m twopc.Prepare
 	if kind, body := unwrap(f.Kind, f.Body); kind != wire.KindPrepare || twopc.PrepareBody.Decode(body, &m) != nil {
 		return
 	}
 	t := h.sent[m.ID]
 	if t == nil {
-		t = &sentPayments{firstAt: h.o.w.now}
+		t = &sentPayments{process: from, firstAt: h.o.w.now}
 		h.sent[m.ID] = t
 	}
 	if m.Last != 0 && t.lastAt == 0 {
@@ -95,11 +113,13 @@ func (h *holders) excuses(key string) bool {
 // time.
 func (t *sentPayments) exception(noticed wire.Time) string {
 	switch {
-	case slices.ContainsFunc(t.payments, func(p *payment) bool { return p.process.dead }):
+	case t.process.dead:
 		return heldByDead
 	case t.lastAt != 0 && t.lastAt < noticed:
 		return heldByLast
 	case slices.ContainsFunc(t.payments, func(p *payment) bool { return p.committed() && p.ended < noticed }):
+		return heldByReported
+	case len(t.payments) == 0 && t.votedAt != 0 && t.votedAt < noticed: // no call returns with a moment
 		return heldByReported
 	}
 	return ""
@@ -110,7 +130,7 @@ func (h *holders) describe(key string) string {
 	if t == nil {
 		return "no transaction has locked it"
 	}
-	text := fmt.Sprintf("it is locked by %v, sent at %.3f s", id, float64(t.firstAt)/1e9)
+	text := fmt.Sprintf("it is locked by %v of client %d, sent at %.3f s", id, t.process.program.id, float64(t.firstAt)/1e9)
 	if t.lastAt != 0 {
 		text += fmt.Sprintf(" with a Last at %.3f s", float64(t.lastAt)/1e9)
 	}
