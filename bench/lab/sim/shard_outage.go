@@ -29,6 +29,9 @@ type shardOutage struct {
 	tags  []string
 	// The outage lasts from begins to ends.
 	begins, ends wire.Time
+	// crashOver is 0, or when the last crash of a payer stops explaining a pause. Its turn and then
+	// its locks each end only after a time of silence.
+	crashOver wire.Time
 	// farTrip and slowTrip are the round trips of the farthest client and of the faulty shard, or 0.
 	farTrip, slowTrip wire.Duration
 	// payers describes the clients that need the faulty shard.

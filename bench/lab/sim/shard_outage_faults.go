@@ -67,6 +67,7 @@ func (o *shardOutage) spoil(affects func(from, to *port) bool, bad badLink) {
 
 func (o *shardOutage) kill(replicas []*hosted) {
 	for _, s := range replicas {
+		s.forget()
 		s.kill()
 	}
 }

@@ -98,7 +98,7 @@ func (k *healthyKeys) watch() {
 	}
 	for i := range k.hot {
 		hot := &k.hot[i]
-		if pause := o.w.now.Sub(max(hot.usedAt, o.begins)); pause > pauseBound+o.slack() {
+		if pause := o.w.now.Sub(max(hot.usedAt, o.begins, o.crashOver)); pause > pauseBound+o.slack() {
 			if !k.holders.excuses(hot.name) {
 				o.w.fail("nothing has committed at %s for %v; %s", hot.name, time.Duration(pause), k.holders.describe(hot.name))
 			}
@@ -142,7 +142,7 @@ func (k *healthyKeys) add(p *payment) {
 
 // probe reads or writes a key. If an exception has locked it, the error must name the cause.
 func (k *healthyKeys) probe(key string) {
-	o, db := k.o, k.prober.DB
+	o, db, began := k.o, k.prober.DB, k.o.w.now
 	if !o.within(o.w.now) {
 		return
 	}
@@ -156,6 +156,8 @@ func (k *healthyKeys) probe(key string) {
 	}
 	switch {
 	case err == nil || !o.within(o.w.now):
+	case o.crashOver > began:
+		k.probe(key)
 	case !k.holders.excuses(key):
 		o.w.fail("a key of a healthy shard cannot be used: %v; %s", err, k.holders.describe(key))
 	case !namesFaultyShard(err):

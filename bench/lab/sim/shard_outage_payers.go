@@ -106,7 +106,10 @@ func (p payer) die() {
 	o := p.o
 	crash := o.begins.Add(o.w.between(0, 10*paymentPace))
 	p.repeat(crash, paymentPace, 2, wire.Second, 3*wire.Second)
-	o.at(crash, p.restart)
+	o.at(crash, func() {
+		p.restart()
+		o.crashOver = o.w.now.Add(pauseBound)
+	})
 }
 
 // callFromAfar makes one payment after the other.
