@@ -7,7 +7,6 @@ import (
 
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Situations of runs in which hosts lose power.
@@ -109,11 +108,11 @@ func (p *powerLoss) begin() error {
 	return nil
 }
 
-// founded reports whether all replicas have their state, and the newest feature level on disk.
+// founded reports whether all replicas have their state, and their first feature level on disk.
 func (p *powerLoss) founded() bool {
 	return !slices.ContainsFunc(slices.Concat(p.c.groups...), func(s *hosted) bool {
 		log := &s.journal.disk
-		return s.engine == nil || s.lost || s.engine.Participant().Level() < participant.NewestLevel ||
+		return s.engine == nil || s.lost || s.engine.Participant().Level() < p.plan().firstLevel() ||
 			!log.begun || log.replaced || log.chosen <= log.view.Epoch().Base()
 	})
 }
