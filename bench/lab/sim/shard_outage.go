@@ -32,7 +32,7 @@ type shardOutage struct {
 	// crashOver is 0, or when the last crash of a payer stops explaining a pause. Its turn and then
 	// its locks each end only after a time of silence.
 	crashOver wire.Time
-	// farTrip and slowTrip are the round trips of the farthest client and of the faulty shard, or 0.
+	// farTrip and slowTrip are the round trips of a far client and of a slow shard, or 0.
 	farTrip, slowTrip wire.Duration
 	// payers describes the clients that need the faulty shard.
 	payers   []string

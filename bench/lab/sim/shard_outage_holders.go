@@ -135,7 +135,8 @@ func (h *holders) describe(key string) string {
 		text += fmt.Sprintf(" with a Last at %.3f s", float64(t.lastAt)/1e9)
 	}
 	for _, p := range t.payments {
-		if text += fmt.Sprint(", for ", p); p.ended != 0 {
+		text += fmt.Sprint(", for ", p)
+		if p.ended != 0 {
 			text += fmt.Sprintf(", which has returned %v at %.3f s", p.err, float64(p.ended)/1e9)
 		}
 	}

@@ -66,7 +66,8 @@ func (k *healthyKeys) payFees(ctx context.Context, c *caller, hot *hotKey, accou
 		}
 		o.report.Committed++
 		hot.total++
-		if hot.usedAt = o.w.now; o.within(o.w.now) {
+		hot.usedAt = o.w.now
+		if o.within(o.w.now) {
 			hot.during++
 		}
 	}

@@ -63,7 +63,8 @@ func (c payer) pay(timeout wire.Duration) {
 	ctx, cancel := c.Env.WithTimeout(context.Background(), time.Duration(timeout))
 	defer cancel()
 	p.err = p.form.call(ctx, c.DB, p)
-	if p.ended = o.w.now; p.err == nil {
+	p.ended = o.w.now
+	if p.err == nil {
 		o.report.Committed++
 		o.keys.paid(p.fees...)
 	} else {
