@@ -49,7 +49,7 @@ func newShardOutage(seed int64, fault shardFault, level wire.Level) *shardOutage
 		p.Kernel, p.OnlyLevel = KernelPlan{}, level
 		p.longHistory = true
 	})
-	s.mortality = 0
+	s.mortality, s.stranger = 0, nil
 	net := s.c.net
 	net.loss, net.late, net.jitter = 0, 0, net.jitter/20
 	if s.plan().Early { // otherwise the fast path saves too little
