@@ -38,6 +38,8 @@ type shardOutage struct {
 	payers   []string
 	payments []*payment
 	keys     healthyKeys
+	// queueing counts the running payments that may take turns.
+	queueing int
 }
 
 // newShardOutage builds a cluster that stays at a feature level. 0 is the newest.

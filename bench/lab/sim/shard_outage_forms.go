@@ -18,19 +18,21 @@ type paymentForm struct {
 	fees []wire.GroupID
 	// readOnly forms move no money. A single one uses only the faulty shard.
 	readOnly, single bool
+	// takesNoTurn means that it never queues at a healthy shard.
+	takesNoTurn bool
 }
 
 var paymentForms = []paymentForm{
-	{name: "additions", call: update(addAll)},
-	{name: "reads and writes", call: update(rewriteAll)},
-	{name: "puts", call: update(func(ctx context.Context, tx *client.Txn, p *payment) error { // for the fast path
+	{name: "additions", takesNoTurn: true, call: update(addAll)},
+	{name: "reads and writes", takesNoTurn: true, call: update(rewriteAll)},
+	{name: "puts", takesNoTurn: true, call: update(func(ctx context.Context, tx *client.Txn, p *payment) error { // for the fast path
 		return cmp.Or(tx.Put(ctx, p.account, txn.Number(1)), tx.Put(ctx, p.payee, txn.Number(1)))
 	})},
-	{name: "conditions", call: update(func(ctx context.Context, tx *client.Txn, p *payment) error {
+	{name: "conditions", takesNoTurn: true, call: update(func(ctx context.Context, tx *client.Txn, p *payment) error {
 		return cmp.Or(tx.AddWithin(ctx, p.account, 1, 0, math.MaxInt64), tx.PutIfAbsent(ctx, p.payee, txn.Number(1)))
 	})},
-	{name: "addition to a hot key", fees: []wire.GroupID{0}, call: update(addAll)},
-	{name: "addition to a hot key of the faulty shard", fees: []wire.GroupID{faultyShard}, call: update(addAll)},
+	{name: "addition to a hot key", takesNoTurn: true, fees: []wire.GroupID{0}, call: update(addAll)},
+	{name: "addition to a hot key of the faulty shard", takesNoTurn: true, fees: []wire.GroupID{faultyShard}, call: update(addAll)},
 	{name: "additions to two hot keys", fees: []wire.GroupID{0, 1}, call: update(addAll)},
 	{name: "additions to hot keys here and there", fees: []wire.GroupID{0, faultyShard}, call: update(addAll)},
 	{name: "reads with a hot key", fees: []wire.GroupID{0}, call: update(rewriteAll)},
@@ -50,7 +52,7 @@ var paymentForms = []paymentForm{
 		}
 		return addAll(ctx, tx, p)
 	})},
-	{name: "put", single: true, call: func(ctx context.Context, db *client.Client, p *payment) error {
+	{name: "put", takesNoTurn: true, single: true, call: func(ctx context.Context, db *client.Client, p *payment) error {
 		return db.Put(ctx, p.payee, txn.Number(1))
 	}},
 	{name: "view", readOnly: true, call: func(ctx context.Context, db *client.Client, p *payment) error {
@@ -64,7 +66,7 @@ var paymentForms = []paymentForm{
 	{name: "count", readOnly: true, call: func(ctx context.Context, db *client.Client, _ *payment) error {
 		return errorOf(db.Count(ctx, ""))
 	}},
-	{name: "snapshot", readOnly: true, call: func(ctx context.Context, db *client.Client, p *payment) error {
+	{name: "snapshot", takesNoTurn: true, readOnly: true, call: func(ctx context.Context, db *client.Client, p *payment) error {
 		s, err := db.Snapshot(ctx)
 		if err != nil {
 			return err

@@ -23,6 +23,9 @@ const (
 	withdrawnAfter = 2 * wire.Second
 	// earlyMargin allows for the drift of a client's clock.
 	earlyMargin = 0.03
+	// maxQueueing bounds the calls that need a slow shard and may take turns. Turns are served by
+	// age, and each lasts for some slow round trips. So enough such calls explain any pause.
+	maxQueueing = 2
 )
 
 // payment is one call of a payer. It adds 1 to an account at a healthy shard, to a payee at the
@@ -54,6 +57,14 @@ func (c payer) pay(timeout wire.Duration) {
 	p := &payment{
 		form: &c.forms[o.w.rand.Intn(len(c.forms))], process: c.process, began: o.w.now, timeout: timeout,
 		account: o.key(wire.GroupID(c.id%2), "account", n), payee: o.key(faultyShard, "payee", n), hot: o.hotKey(0),
+	}
+	if !p.form.takesNoTurn {
+		if o.slowTrip > 0 && o.queueing >= maxQueueing {
+			c.pause(paymentPace)
+			return
+		}
+		o.queueing++
+		defer func() { o.queueing-- }()
 	}
 	for _, g := range p.form.fees {
 		p.fees = append(p.fees, o.hotKey(g))
