@@ -11,6 +11,9 @@ type shardFault struct {
 	name         string
 	inject       func(*shardOutage)
 	needsJournal bool
+	// answers means that the leader says why requests wait. Clients then withdraw a transaction
+	// only if somebody needs its keys.
+	answers bool
 }
 
 func (f shardFault) situation() string { return "outage of a shard " + f.name }
@@ -37,7 +40,7 @@ var shardFaults = []shardFault{
 		o.slowTrip = 50 * wire.Millisecond << o.w.rand.Intn(4)
 		o.spoil(func(from, to *port) bool { return o.isFaulty(from) != o.isFaulty(to) }, badLink{delay: o.slowTrip / 2})
 	}},
-	{name: "whose disks hang", needsJournal: true, inject: func(o *shardOutage) {
+	{name: "whose disks hang", needsJournal: true, answers: true, inject: func(o *shardOutage) {
 		for _, s := range o.c.groups[faultyShard] {
 			s.journal.hangs = true
 		}

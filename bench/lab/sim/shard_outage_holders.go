@@ -36,6 +36,7 @@ type sentPayments struct {
 	// firstAt is when its first Prepare was sent, and lastAt when the one marked Last was, or 0.
 	// votedAt is when the faulty shard has sent a yes that arrives, or 0.
 	firstAt, lastAt, votedAt wire.Time
+	withdrawnAt              wire.Time // or 0
 	counted                  bool
 }
 
@@ -48,6 +49,7 @@ func (h *holders) tap(from *port, to wire.Addr, data []byte) {
 	o, net := h.o, h.o.c.net
 	if i := slices.IndexFunc(o.programs, func(p *program) bool { return p.port == from }); i >= 0 {
 		eachFrame(data, nil, func(f *wire.Frame) { h.overhear(o.programs[i].process, f) }, wire.KindPrepare, wire.KindPropose)
+		eachFrame(data, nil, h.overhearWithdrawal, wire.KindResolve)
 	} else if o.isFaulty(from) && (net.badPorts == nil || net.badPorts(from, net.ports[to]).loss == 0) {
 		eachFrame(data, nil, h.overhearVote, wire.KindTxnReply)
 	}
@@ -61,6 +63,22 @@ func (h *holders) overhearVote(f *wire.Frame) {
 	if t := h.sent[m.ID]; t != nil && t.votedAt == 0 {
 		t.votedAt = h.o.w.now
 	}
+}
+
+func (h *holders) overhearWithdrawal(f *wire.Frame) {
+	var m twopc.Resolve
+	if twopc.ResolveBody.Decode(f.Body, &m) != nil || m.Withdraw == (twopc.Secret{}) {
+		return
+	}
+	if t := h.sent[m.ID]; t != nil && t.withdrawnAt == 0 {
+		t.withdrawnAt = h.o.w.now
+	}
+}
+
+// withdrawnBefore reports whether the client of a transaction had withdrawn it by a time.
+func (h *holders) withdrawnBefore(id txn.ID, at wire.Time) bool {
+	t := h.sent[id]
+	return t != nil && t.withdrawnAt != 0 && t.withdrawnAt < at
 }
 
 func (h *holders) add(p *payment) { h.byAccount[p.account] = p }

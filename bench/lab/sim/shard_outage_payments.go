@@ -106,6 +106,7 @@ func (o *shardOutage) judgeResult(p *payment) string {
 	switch {
 	case !o.within(p.began) || !o.within(p.ended) || took < withdrawnAfter+o.slack() || o.slowTrip > 0:
 	case o.keys.excused(p):
+	case o.fault.answers && errors.Is(p.err, client.ErrOutcomeUnknown) && !o.keys.holders.withdrawnBefore(e.Txn, p.ended.Add(-pauseBound)):
 	case !errors.Is(p.err, client.ErrUnavailable) && !(p.form.single && errors.Is(p.err, client.ErrOutcomeUnknown)):
 		return "must end as unavailable"
 	case e == nil || e.Shard != int64(faultyShard):
