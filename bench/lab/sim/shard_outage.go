@@ -29,6 +29,8 @@ type shardOutage struct {
 	tags  []string
 	// The outage lasts from begins to ends.
 	begins, ends wire.Time
+	// showsAt is begins, except that hanging disks have no effect before the shard writes.
+	showsAt wire.Time
 	// crashOver is 0, or when the last crash of a payer stops explaining a pause. Its turn and then
 	// its locks each end only after a time of silence.
 	crashOver wire.Time
@@ -58,7 +60,7 @@ func newShardOutage(seed int64, fault shardFault, level wire.Level) *shardOutage
 		net.base += wire.Millisecond
 	}
 	begins := wire.Time(wire.Second / 2).Add(leadTime + s.w.between(0, paymentPace))
-	return &shardOutage{simulation: s, fault: fault, tags: s.c.hashTags(), begins: begins, ends: begins.Add(outageTime)}
+	return &shardOutage{simulation: s, fault: fault, tags: s.c.hashTags(), begins: begins, showsAt: begins, ends: begins.Add(outageTime)}
 }
 
 func (o *shardOutage) run() (Report, error) {

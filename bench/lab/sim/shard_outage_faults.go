@@ -44,7 +44,16 @@ var shardFaults = []shardFault{
 		for _, s := range o.c.groups[faultyShard] {
 			s.journal.hangs = true
 		}
+		o.awaitFirstWrite(o.leaderOf(faultyShard), o.leaderOf(faultyShard).engine.State().Last)
 	}},
+}
+
+// awaitFirstWrite moves showsAt on while the log of an idle shard still ends at an op.
+func (o *shardOutage) awaitFirstWrite(leader *hosted, last wire.Op) {
+	o.showsAt = o.w.now
+	if o.within(o.w.now) && leader.engine.State().Last == last {
+		o.w.after(lookEvery, func() { o.awaitFirstWrite(leader, last) })
+	}
 }
 
 func (o *shardOutage) isFaulty(p *port) bool {

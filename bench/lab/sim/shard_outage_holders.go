@@ -119,7 +119,7 @@ func (h *holders) excuses(key string) bool {
 	if t == nil {
 		return false
 	}
-	exception := t.exception(h.o.begins.Add(unnoticed + h.o.slack()))
+	exception := t.exception(h.o.showsAt.Add(unnoticed + h.o.slack()))
 	if exception != "" && !t.counted {
 		t.counted = true
 		h.o.c.situations[exception]++
