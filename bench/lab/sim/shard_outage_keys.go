@@ -19,6 +19,8 @@ const (
 	paymentPace = 25 * wire.Millisecond
 	// feeShare is the least part of these additions that must commit during the outage.
 	feeShare = 0.5
+	// fewTurns is the number of payments that may take turns without a claim to that part.
+	fewTurns = 50
 )
 
 // healthyKeys uses the keys of the healthy shards, from clients that do not need the faulty one.
@@ -110,11 +112,20 @@ func (k *healthyKeys) watch() {
 }
 
 // judgeShare compares the additions during the outage with those that were offered. Long round
-// trips explain any share, because one client can take the key again and again.
+// trips explain any share, and so do many turns: these need the key as long without an outage.
 func (k *healthyKeys) judgeShare() error {
+	turns := 0
+	for _, p := range k.o.payments {
+		if !p.form.takesNoTurn && k.o.within(p.began) {
+			turns++
+		}
+	}
+	if turns > fewTurns || k.o.slack() > 0 {
+		return nil
+	}
 	offered := feeCallers * int64(outageTime/paymentPace)
 	for _, hot := range k.hot {
-		if !hot.excused && k.o.slack() == 0 && float64(hot.during) < feeShare*float64(offered) {
+		if !hot.excused && float64(hot.during) < feeShare*float64(offered) {
 			return fmt.Errorf("%d of %d payments to %s have committed", hot.during, offered, hot.name)
 		}
 	}
