@@ -22,7 +22,7 @@ var conditionKeys = [][2]string{{"a", "5"}, {"b", "5"}, {"c", "text"}, {"d", ""}
 
 // randomProgram makes some calls, and returns the error of the first that must fail at the commit.
 // It uses a key again only to add within bounds.
-func randomProgram(ctx context.Context, tx *client.Txn, r *rand.Rand) (key string, kind error, story string) {
+func randomProgram(ctx context.Context, tx *client.Txn, r *rand.Rand) (story, key string, kind error) {
 	sums := map[string]int64{}
 	fails := func(k string, err error) {
 		if kind == nil {
@@ -57,7 +57,7 @@ func randomProgram(ctx context.Context, tx *client.Txn, r *rand.Rand) (key strin
 	}
 	_, story = tx.CompareAndSwap(ctx, "last", []byte("never"), nil), story+" swap last"
 	fails("last", client.ErrConditionFailed)
-	return key, kind, story
+	return story, key, kind
 }
 
 func firstFailureIsNamed(t *testing.T) (wrong string) {
@@ -76,7 +76,7 @@ func firstFailureIsNamed(t *testing.T) (wrong string) {
 				var key, story string
 				var kind error
 				err := db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
-					key, kind, story = randomProgram(ctx, tx, rand.New(rand.NewPCG(seed, 0)))
+					story, key, kind = randomProgram(ctx, tx, rand.New(rand.NewPCG(seed, 0)))
 					return nil
 				})
 				if !errors.Is(err, kind) || asError(t, err).Key != key {
