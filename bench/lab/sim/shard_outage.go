@@ -64,7 +64,7 @@ func newShardOutage(seed int64, fault shardFault, level wire.Level) *shardOutage
 }
 
 func (o *shardOutage) run() (Report, error) {
-	o.nemesis.count[o.fault.name]++
+	o.nemesis.count["a shard "+o.fault.name]++
 	o.c.situations[o.fault.situation()]++
 	err := o.play()
 	if err != nil {
