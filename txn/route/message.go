@@ -45,6 +45,8 @@ func Stranded(at, awaits wire.GroupID) Cause {
 	return Cause{Group: awaits, Reason: txn.ReasonStranded, Detail: detail}
 }
 
+func (c Cause) isLock() bool { return c.Reason == txn.ReasonLocked || c.Reason == txn.ReasonStranded }
+
 func (c Cause) String() string {
 	var what string
 	switch {

@@ -42,11 +42,21 @@ type Request struct {
 	toAll bool
 	// postponed means that the sender delays the next copy on purpose. The last one was refused.
 	postponed bool
+	// waitsAgain means that the leader has ended a wait for a lock. The next copy will probably
+	// wait again, so only the one after it is answered.
+	waitsAgain bool
 	// excused means that a copy of a held request has timed out.
 	excused bool
 	// awaitsDisks means that the leader has the request, and the answer waits for disks.
 	awaitsDisks bool
 	stopwatch   stopwatch
+}
+
+// mayMeetLocks reports whether a leader may let the request wait for a lock, and a copy is cheap. A
+// copy of a Submit is not: each one that may have arrived makes its outcome harder to know.
+func (r *Request) mayMeetLocks() bool {
+	waits := r.Kind == wire.KindRead || r.Kind == wire.KindScan || r.Kind == wire.KindPrepare
+	return waits && len(r.Body) <= largeBytes
 }
 
 // SentTo returns the replica that received the last copy.
@@ -107,7 +117,7 @@ func (r *Request) setCause(c Cause) {
 		return
 	}
 	// The leader ends a wait without a word about the lock, and the next copy waits for it again.
-	if c.Reason == txn.ReasonWaited && c.Detail == "" && (r.Cause.Reason == txn.ReasonLocked || r.Cause.Reason == txn.ReasonStranded) {
+	if c.Reason == txn.ReasonWaited && c.Detail == "" && r.Cause.isLock() {
 		return
 	}
 	r.Cause = c

@@ -243,21 +243,34 @@ func (s *Sender) Tick(now wire.Time) {
 			s.schedule(r, until)
 			continue
 		}
-		if !r.postponed {
-			s.Stats.Overdue++
-			r.Cause = Cause{Group: r.Group.ID, Silent: true}
-			r.missed(now)
-			r.tries++
-			r.timeOut(now)
-			r.Group.streamed.timedOut(now, r)
-			s.unanswered(r.Group, r.sentAt.Add(r.Wait))
-			if !s.reread(r.Group) {
-				r.Group.timedOut(r)
-			}
+		if !r.postponed && !r.waitsAgain {
+			s.overdue(now, r)
 		}
+		r.waitsAgain = r.waitsAgain && r.postponed
 		s.resend(now, r)
 	}
 	s.tickAsking(now)
+}
+
+// overdue records that the answer to a request has not come in time.
+func (s *Sender) overdue(now wire.Time, r *Request) {
+	g := r.Group
+	s.Stats.Overdue++
+	r.Cause = Cause{Group: g.ID, Silent: true}
+	r.missed(now)
+	r.tries++
+	r.timeOut(now)
+	g.streamed.timedOut(now, r)
+	s.unanswered(g, r.sentAt.Add(r.Wait))
+	if s.reread(g) {
+		return
+	}
+	trusted := !g.suspect
+	g.timedOut(r)
+	// The request may only wait for a lock. The leader says so if it gets a copy, too.
+	if trusted && g.suspects(r.sentTo) && r.mayMeetLocks() {
+		s.Copy(r)
+	}
 }
 
 // NextDeadline returns when [Sender.Tick] must be called next, and false if nothing is due.
@@ -302,6 +315,7 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 		if r.Held {
 			s.AwaitDisks(now, r)
 		} else {
+			r.waitsAgain = r.Cause.isLock()
 			s.delay(now, r, s.backoff(0))
 		}
 	case txn.ReasonWrongShard, txn.ReasonTooLarge, txn.ReasonMalformed, txn.ReasonTooOld, txn.ReasonClock, txn.ReasonOutOfMemory, txn.ReasonDenied:

@@ -34,7 +34,8 @@ func (r *Request) reached(now wire.Time) {
 // come if the group had served the request at the start of the stall.
 func (s *Sender) Stalls(r *Request) (usual wire.Time, stalls bool) {
 	stall := &r.progress().stall
-	return max(stall.since, r.begun).Add(s.expected(r) + r.Wait + r.carryTime()), stall.lasts
+	takes := max(s.expected(r), s.usual(&r.progress().latency)) // a held one may have no sample yet
+	return max(stall.since, r.begun).Add(takes + r.Wait + r.carryTime()), stall.lasts
 }
 
 // StalledCommands reports whether the commands to a group have stalled for patience and their

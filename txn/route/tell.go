@@ -9,6 +9,13 @@ func (s *Sender) Tell(r *Request, kind wire.Kind, body []byte) {
 	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, r.sentTo}, Kind: kind, Proof: s.proofFor(r.Group, r.sentTo), Body: body, View: r.Group.complaint()})
 }
 
+// Copy sends a further copy of a request to the replica that has received the last one. The time
+// of the next retransmission stays.
+func (s *Sender) Copy(r *Request) {
+	r.outstanding++
+	s.Tell(r, r.Kind, r.Body)
+}
+
 // TellLeader sends a message once, to the leader of a group. One that is suspected gets it, too,
 // because it may only be slow.
 func (s *Sender) TellLeader(g *Group, kind wire.Kind, body []byte) {

@@ -39,10 +39,11 @@ func changesHandedOut(c *Coordinator) string {
 			return "what was handed out has changed before the next Ready"
 		}
 		r = c.Ready()
-		if len(r.Send) != 2 || !bytes.Equal(r.Send[0].Body, asked) || bytes.Equal(r.Send[1].Body, asked) {
+		last := len(r.Send) - 1 // the copy may go to two replicas
+		if last < 1 || !bytes.Equal(r.Send[last-1].Body, asked) || bytes.Equal(r.Send[last].Body, asked) {
 			return fmt.Sprintf("a copy of %q, which was answered meanwhile, is to be sent as %v", asked, r.Send)
 		}
-		asked = bytes.Clone(r.Send[1].Body)
+		asked = bytes.Clone(r.Send[last].Body)
 		values := r.Done[0].Values
 		answer(second)
 		ask(token + 2)
@@ -52,7 +53,7 @@ func changesHandedOut(c *Coordinator) string {
 				return fmt.Sprintf("a value of read %d became %q before the next Ready", first, v.Value)
 			}
 		}
-		if !bytes.Equal(r.Send[1].Body, asked) {
+		if !bytes.Equal(r.Send[last].Body, asked) {
 			return "what was handed out has changed before the next Ready"
 		}
 		c.Ready()

@@ -66,7 +66,7 @@ func (t *transaction) showLife(now wire.Time, c *Coordinator) {
 			c.sender.TellLeader(g.route, wire.KindResolve, c.appendResolve(nil, p))
 		case t.last != nil && p != t.last && p.request != nil && p.request.Kind == wire.KindPrepare && len(p.request.Body) <= maxPooledBody:
 			g.remindedAt = now
-			c.sender.Tell(&p.request.Request, wire.KindPrepare, p.request.Body)
+			c.sender.Copy(&p.request.Request)
 		}
 	}
 }
