@@ -344,12 +344,15 @@ func (c *Coordinator) resubmit(now wire.Time, p *participant) bool {
 	return true
 }
 
-// hadNoEffect reports whether a Submit that met an expired session was certainly not applied before
-// the session expired. That is so if all copies but the answered one were refused. The network may
-// have duplicated a copy that was both refused and applied. But then the session would still exist:
-// it lasts longer after its last use than a client uses it.
+// hadNoEffect reports whether a Submit or Prepare that met an expired session was certainly not
+// applied before the session expired. That is so if all copies but the answered one were refused.
+// The network may have duplicated a copy that was both refused and applied. But then the session
+// would still exist: it lasts longer after its last use than a client uses it.
 func (cfg *Config) hadNoEffect(now wire.Time, req *request) bool {
-	return req != nil && req.Kind == wire.KindSubmit && req.Outstanding() <= 1 && now.Sub(req.Begun()) < cfg.SessionIdle
+	if req == nil || req.Kind != wire.KindSubmit && req.Kind != wire.KindPrepare {
+		return false
+	}
+	return req.Outstanding() <= 1 && now.Sub(req.Begun()) < cfg.SessionIdle
 }
 
 // abandon completes a transaction that was not sent.

@@ -114,6 +114,8 @@ func (c *Coordinator) finishIfDone(t *transaction) {
 		done := Completion{Result: ResultUnknown, Group: t.cause.Group}
 		if sums, ok := t.sums(); ok && t.stage == stageCommitting {
 			done = Completion{Result: ResultCommitted, Time: t.time, Sums: sums}
+		} else if t.neverVoted {
+			done.Result = ResultConflict
 		}
 		c.setOutcome(t, done)
 	}

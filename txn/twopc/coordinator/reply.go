@@ -242,6 +242,7 @@ func (c *Coordinator) onMissing(now wire.Time, p *participant, status txn.Status
 		if status == txn.StatusExpired && c.resubmit(now, p) {
 			return
 		}
+		t.neverVoted = status == txn.StatusExpired && len(t.participants) > 1 && c.cfg.hadNoEffect(now, p.request)
 		c.becomeUncertain(now, p, status)
 	case stageCommitting:
 		c.finishParticipant(p, voteCommitted) // it voted yes, and forgets a commit only after applying it

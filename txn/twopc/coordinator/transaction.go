@@ -122,7 +122,9 @@ type transaction struct {
 	// abortedBy is a participant whose no, refusal or missing record prevents the commit.
 	abortedBy wire.GroupID
 	// lostState means that this participant has lost its state. That does not prove anything.
-	lostState   bool
+	lostState bool
+	// neverVoted means that its session had expired before the Prepare came. That proves the abort.
+	neverVoted  bool
 	deletesOnly bool // it may use the reserve for deletes
 	// stamped means that the caller wants the stamp. Wrong clocks never fail one without work.
 	stamped bool
