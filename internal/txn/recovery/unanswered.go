@@ -42,6 +42,25 @@ func (r *Recovery) Stranded(now wire.Time, key []byte) (wire.GroupID, bool) {
 			return g, true
 		}
 	}
+	for _, id := range (participant.Locks{Reader: r.shard.State}).Holders(key) {
+		if g, hangs := r.byID[id].awaitsDisks(now); hangs {
+			return g, true
+		}
+	}
+	return 0, false
+}
+
+// awaitsDisks returns a participant whose answer has waited for its disks for too long. q may be
+// nil.
+func (q *inquiry) awaitsDisks(now wire.Time) (wire.GroupID, bool) {
+	if q == nil {
+		return 0, false
+	}
+	for _, a := range q.asked {
+		if req := a.request; req != nil && req.Cause.Reason == txn.ReasonWaited && now.Sub(req.Begun()) >= PromptRecovery {
+			return a.Group, true
+		}
+	}
 	return 0, false
 }
 

@@ -40,6 +40,7 @@ func (l *Leader) proposeOrWait(r *request) {
 	if verdict == concurrency.Wait {
 		// It does not wait for an outage. After a no, the caller knows that nothing is applied.
 		if _, stranded := l.recovery.Stranded(l.now, key); stranded {
+			l.reportAwaited(key)
 			r.order.Until, r.order.Follows = l.now, false
 			verdict, key = l.order.Sequence(l.now, &r.order)
 		}
