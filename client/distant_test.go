@@ -31,6 +31,15 @@ type distant struct {
 	sites
 	// tap, if set, sees each datagram when it is sent.
 	tap atomic.Pointer[func(from wire.Addr, d transport.Datagram)]
+	// loses, if set, chooses datagrams that never arrive.
+	loses atomic.Pointer[func(from, to wire.Addr) bool]
+	far   atomic.Pointer[farClient]
+}
+
+// farClient is a client with a round trip of its own.
+type farClient struct {
+	addr wire.Addr
+	trip time.Duration
 }
 
 var distantKeys = wire.Keys{Client: wire.NewKey(testKey), Replica: wire.NewKey([wire.KeySize]byte{4})}.Founded(theFounding)
@@ -271,6 +280,18 @@ func (c *delayed) Send(batch []transport.Datagram) error {
 		if tap := c.d.tap.Load(); tap != nil {
 			(*tap)(c.Local(), batch[i])
 		}
+	}
+	if loses := c.d.loses.Load(); loses != nil {
+		batch = slices.DeleteFunc(batch, func(d transport.Datagram) bool { return (*loses)(c.Local(), d.Addr) })
+	}
+	if far := c.d.far.Load(); far != nil {
+		batch = slices.DeleteFunc(batch, func(d transport.Datagram) bool {
+			isFar := c.Local() == far.addr || d.Addr == far.addr
+			if isFar {
+				c.sendLater(far.trip, []transport.Datagram{d})
+			}
+			return isFar
+		})
 	}
 	if c.d.between == nil {
 		c.sendLater(c.d.trip, batch)

@@ -340,3 +340,19 @@ func callsWaitForRoom() {
 	p.expect(coordinator.ResultCommitted, tokens[:4]...)
 	p.expect(coordinator.ResultOverloaded, tokens[4])
 }
+
+// The owner sends each part again when the shard is back, so this package must not.
+func withdrawnPartsAreReturnedOnce() {
+	c, p := start()
+	tokens := []uint64{p.put("a", c.pair("a")...), p.put("b", c.pair("b")...)}
+	for range 20 {
+		p.deliver(to(0))
+		c.wait(50 * wire.Millisecond)
+	}
+	p.expect(coordinator.ResultConflict, tokens...)
+	expect(p.done[tokens[0]].Outage && p.done[tokens[1]].Outage && p.Stats().Withdrawn == 1, "they were not withdrawn together")
+	p.settle()
+	for _, key := range append(c.pair("a"), c.pair("b")...) {
+		expect(c.value(key) == "", "a withdrawn part is applied")
+	}
+}

@@ -27,6 +27,7 @@ var scenarios = []struct {
 	{"reads are cancelled alone", readsAreCancelledAlone, nil},
 	{"refused reads fail alone", refusedReadsFailAlone, nil},
 	{"transactions are merged", transactionsAreMerged, nil},
+	{"withdrawn parts are returned once", withdrawnPartsAreReturnedOnce, []string{"withdrawn-part-resent"}},
 	{"transactions can be kept apart", transactionsCanBeKeptApart, nil},
 	{"older shards get no parts", olderShardsGetNoParts, nil},
 	{"common keys are not merged", commonKeysAreNotMerged, []string{"merges-common-key"}},

@@ -1,0 +1,19 @@
+//go:build mutants
+
+package client_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestDeadShardMutants(t *testing.T) {
+	for _, s := range paymentScenarios {
+		for name := range strings.FieldsSeq(s.mutants) {
+			mutant.Catch(t, name, "a scenario of client", func() string { return playPayments(t, s.play) })
+		}
+	}
+	mutant.Catch(t, "far-client-seems-dead", "a scenario of client", func() string { return starvesFarClient(t) })
+}
