@@ -224,6 +224,9 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 	if done.Blocked {
 		e.Cause = errBlocked
 	}
+	if reason := done.Cause.Reason; done.Blocked && (reason == txn.ReasonLocked || reason == txn.ReasonStranded) {
+		e.Cause = fmt.Errorf("%w: %w", errBlocked, Obstacle{done.Cause})
+	}
 	if done.Result == coordinator.ResultCancelled && done.Cause.Reason == txn.ReasonQueued && ctxErr != nil {
 		e.Kind = ErrConflict
 	}
@@ -235,9 +238,6 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 	}
 	if done.Cause.Reason == txn.ReasonStranded { // the error names the shard that is at fault
 		e.Shard = int64(done.Cause.Group)
-		if done.Blocked {
-			e.Cause = fmt.Errorf("%w: %w", errBlocked, Obstacle{done.Cause})
-		}
 	}
 	return e
 }

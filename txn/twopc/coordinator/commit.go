@@ -236,6 +236,7 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	for i := range t.participants {
 		p := &t.participants[i]
 		p.group.unfinished++
+		p.group.undecided++
 		p.group.records++
 		c.sendDelayed(now, p.group)
 		switch {
@@ -338,6 +339,7 @@ func (c *Coordinator) resubmit(now wire.Time, p *participant) bool {
 	next.stamped, next.rank = t.stamped, t.rank
 	next.participants[0] = participant{transaction: next, group: p.group, work: s.Work, version: p.version}
 	c.dropRequest(p)
+	p.group.undecided--
 	c.retire(t)
 	c.operations[next.token] = operation{transaction: next}
 	c.proceed(now, next)

@@ -30,6 +30,9 @@ func (c *Coordinator) commit(now wire.Time, t *transaction) {
 // abort handles a participant whose log contains a no, a refusal or an abort.
 func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 	t := p.transaction
+	if r.Blocked && p.request != nil && p.request.Cause.Reason == txn.ReasonLocked {
+		t.cause = p.request.Cause // it names the other shards of the holder
+	}
 	p.vote = voteAborted
 	p.excuse()
 	c.dropRequest(p)
@@ -177,6 +180,9 @@ func (c *Coordinator) setOutcome(t *transaction, done Completion) {
 		done.Watch = &Watched{Shards: t.generations()}
 	}
 	t.outcome = done
+	for i := range t.participants {
+		t.participants[i].group.undecided--
+	}
 	missed := t.left // by a caller
 	if t.reported != 0 {
 		if done.Result != ResultUnknown && (t.reported == ResultCommitted) != (done.Result == ResultCommitted) {

@@ -90,8 +90,10 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 	if r.Saves > 0 {
 		g.earlySaves = r.Saves
 	}
-	if p.session == g.session && !t.withdrawal.begun { // that answer may come after a long outage
-		g.usedAt = now // onMissing drops the session if it has expired
+	if p.session == g.session {
+		// An answer after a long outage says nothing about the present. onMissing drops the session
+		// if it has expired.
+		g.usedAt = max(g.usedAt, t.begun)
 		// A late reply may have a lower level. The level of another session means nothing, because
 		// a group that has lost its data begins at the first level again.
 		g.level = max(g.level, r.Level)

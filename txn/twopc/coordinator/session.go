@@ -49,6 +49,7 @@ type group struct {
 	awaited [8]keyFilter
 
 	unfinished int // transactions that the group may still hold open
+	undecided  int // those of them whose outcome this client does not know
 	// records counts the transactions above the low-water mark, because the group keeps a record of
 	// each.
 	records int
@@ -77,12 +78,13 @@ const (
 func (c *Coordinator) Level(id wire.GroupID) wire.Level { return c.group(id).level }
 
 // ready reports whether a transaction can use the session. A session that was idle for too long may
-// have expired, and then the outcome of the transaction would be unknown.
+// have expired, and then the outcome of the transaction would be unknown. But a new session would
+// end the old one, with the records from which this client has yet to learn an outcome.
 func (g *group) ready(now wire.Time, maxIdle wire.Duration, deletesOnly bool) bool {
 	if g.session == 0 || g.opening != nil || g.deletesOnly && !deletesOnly {
 		return false
 	}
-	return g.unfinished > 0 || now.Sub(g.usedAt) < maxIdle
+	return g.undecided > 0 || now.Sub(g.usedAt) < maxIdle
 }
 
 // openSession requests a new session, unless this is under way. The sequence number in the request

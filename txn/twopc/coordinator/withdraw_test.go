@@ -10,6 +10,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
+	replicated "github.com/anodekv/anode/txn/twopc/participant"
 )
 
 const (
@@ -227,11 +228,7 @@ var safeWithdrawals = []withdrawScenario{
 		s.voteUnheard()
 		s.lose(down(owner))
 		s.leave()
-		s.pass(storyLeader.SessionTimeout / 2)
-		for range 3 { // the clocks of the shards advance, so that the sessions expire
-			s.write(outsider, "other", shardA, shardB)
-			s.pass(storyLeader.SessionTimeout / 2)
-		}
+		s.outlastSessions()
 		s.lose(nil)
 		s.pass(wire.Second)
 		s.want(s.done[s.caller].Result == ResultForgotten, fmt.Sprint("the caller gets ", s.done[s.caller].Result))
@@ -361,13 +358,23 @@ var promptWithdrawals = []withdrawScenario{
 		retry := s.write(owner, "retry", shardA, shardB)
 		s.want(s.done[retry].Result == ResultCommitted, fmt.Sprint("the retry gets ", s.done[retry].Result))
 	}},
-	{"also if a commit waits for the shard meanwhile", "expired-prepare-is-unknown", func(s *story) {
+	{"also if a commit waits for the shard meanwhile", "stuck-commit-keeps-session", func(s *story) {
 		s.delay(func(m message) bool { return m.to == shardB && m.kind == wire.KindCommit })
 		s.write(owner, "stuck", shardA, shardB)
-		for range 4 {
-			s.pass(storyLeader.SessionTimeout / 2)
-			s.write(outsider, "other", shardA, shardB)
-		}
+		s.outlastSessions()
+		next := s.write(owner, "next", shardA, shardB)
+		s.want(s.done[next].Result == ResultCommitted, fmt.Sprint("the next transaction gets ", s.done[next].Result))
+	}},
+	{"if an outcome is missing, the next transaction can be retried", "expired-prepare-is-unknown", func(s *story) {
+		s.heat(shardB)
+		s.delay(func(m message) bool { return m.from == shardB && m.kind == wire.KindTxnReply && m.to == owner })
+		s.begin(shardA, shardB)
+		s.delay(down(owner))
+		s.outlastSessions()
+		s.lose(func(m message) bool {
+			id, _ := replicated.Identify(replicated.Encode(m.kind, m.body))
+			return id == s.id
+		})
 		next := s.write(owner, "next", shardA, shardB)
 		s.want(s.done[next].Result == ResultConflict, fmt.Sprint("the next transaction gets ", s.done[next].Result))
 	}},
@@ -449,6 +456,14 @@ var promptWithdrawals = []withdrawScenario{
 func (s *story) isDown(shard wire.GroupID) bool {
 	_, down := s.clients[owner].Down(s.now, ClassWrite, shard)
 	return down
+}
+
+// outlastSessions lets the client's sessions expire. Writes make the clocks of the shards advance.
+func (s *story) outlastSessions() {
+	for range 4 {
+		s.pass(storyLeader.SessionTimeout / 2)
+		s.write(outsider, "other", shardA, shardB)
+	}
 }
 
 // elect gives a shard a new leader.
