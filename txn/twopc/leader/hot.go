@@ -24,6 +24,7 @@ func (l *Leader) useHotKeys(r *request) {
 		return
 	}
 	if r.isLast() && l.state.Level() >= feature.HotKeys {
+		l.traffic.LastPrepares++
 		m := &r.command.(*participant.Prepare).Message
 		c.Last = m.Last < max(l.state.Clock(), l.state.Reach(l.wall()))
 		c.Awaited = m.Awaited

@@ -24,6 +24,7 @@ var lastScenarios = []hotScenario{
 		o.askedBy(twopc.Inquiry{Session: o.sessions[root], ID: id})
 		o.expect("at once", o.heard(), "")
 		o.expect("from disk", o.writeDisks(), "committed, InquiryReply")
+		o.expect("counted", o.Traffic().LastPrepares, uint64(1))
 		o.as(root, wire.KindOpenSession, &txn.OpenSession{Client: id.Client, First: o.next()})
 		o.expect("after the session", o.statusOf(id), committed)
 	}},

@@ -33,6 +33,7 @@ var pipelineScenarios = []hotScenario{
 		o.announce(root, 2, sets(hotKey, "early"))
 		o.announce(root, 1, sets(hotKey, "a"))
 		o.expect("the turns", o.values(), "1: 2:a?")
+		o.expect("counted", o.Traffic().PipelinedTurns, uint64(2))
 	}},
 	{"and the right to write", "announcement-without-right", func(o *hotShard) {
 		o.warm()

@@ -64,6 +64,10 @@ type Traffic struct {
 	// [Leader.CountProposal].
 	Recorded    uint64 `json:"recorded" metric:"proposals_total,result=recorded" help:"Transactions that clients have sent to this replica as a follower. If a follower does not record one, its commit takes two round trips."`
 	NotRecorded uint64 `json:"not_recorded" metric:"proposals_total,result=not_recorded"`
+	// LastPrepares counts the Prepares for which this shard was the last agent, and PipelinedTurns
+	// the requests for pipelined turns.
+	LastPrepares   uint64 `json:"last_prepares" metric:"prepares_last_total" help:"Prepares that came after the votes of all other shards, so that they take no lock at a hot key."`
+	PipelinedTurns uint64 `json:"pipelined_turns" metric:"turns_pipelined_total" help:"Requests for a pipelined turn at a hot key."`
 	// ShortReads counts the reads whose clients ask the followers.
 	ShortReads uint64 `json:"-"`
 	// Conflicts counts transactions that were voted down.

@@ -73,6 +73,9 @@ func (l *Leader) enqueue(r *read) bool {
 	}
 	r.copyTo(&p.Waiter)
 	added := l.order.Ask(l.now, p)
+	if added && p.Pipelined {
+		l.traffic.PipelinedTurns++
+	}
 	if l.wake(); p.Queued() || !added {
 		l.traffic.Waited++
 		l.refuseRead(r, &queued)
