@@ -75,6 +75,9 @@ func (r *Recovery) bind(now wire.Time, q *inquiry, own *participant.Record) bool
 		r.duties.Propose(wire.KindResolve, twopc.ResolveBody.Append(nil, &twopc.Resolve{ID: q.id, Bind: true, Credential: own.Credential}))
 		return false
 	}
+	if own.Standing == twopc.Withdrawn { // by a later command of the same entry
+		return false
+	}
 	if q.boundAt == 0 {
 		q.boundAt = r.shard.State.Applied()
 		r.awaitDisks(q.id)

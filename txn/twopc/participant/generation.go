@@ -55,7 +55,7 @@ func (s *State) RestoreEmpty(generation wire.Generation) {
 // succeeded in the lost end, and have committed at other shards. A no would make further
 // participants abort it.
 func (s *State) RestoreCopy(op wire.Op, merged [][]byte) {
-	s.beginWithCopy(op, merged)
+	s.beginWithCopy(op, s.withoutUnknownVotes(merged))
 	s.doubtVotes()
 }
 

@@ -1,6 +1,10 @@
 package participant
 
 import (
+	"slices"
+
+	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 )
@@ -39,6 +43,20 @@ func (s *State) doubtVotes() {
 			s.setStanding(r, twopc.Doubtful)
 		}
 	}
+}
+
+// withoutUnknownVotes drops the proposals that could be withdrawn, if the copy is older than the
+// level for that. Their votes would be binding here, although the lost end may have the level and
+// the withdrawal. Without a record they count as lost.
+func (s *State) withoutUnknownVotes(merged [][]byte) [][]byte {
+	if s.level >= feature.Withdraw {
+		return merged
+	}
+	return slices.DeleteFunc(slices.Clone(merged), func(command []byte) bool {
+		var p twopc.Prepare
+		isPrepare := len(command) > 0 && wire.Kind(command[0]) == wire.KindPrepare
+		return isPrepare && twopc.PrepareBody.DecodeShared(command[1:], &p) == nil && p.Withdrawal != twopc.SecretHash{}
+	})
 }
 
 // reportedStatus returns the status that others learn. A withdrawn vote is reported as an abort,
