@@ -131,7 +131,7 @@ func (s *Sender) add(now wire.Time, r *Request) {
 	s.number++
 	p := r.progress()
 	p.sent++
-	p.stall.open++
+	p.stall.add(now, s.cfg.RetryMax)
 	r.number, r.rank, r.sentAfter = s.number, p.sent, p.sent
 	if r.inGroup = len(r.Group.requests); r.inGroup == 0 {
 		r.Group.stuckSince = now

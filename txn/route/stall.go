@@ -12,7 +12,18 @@ type stall struct {
 	open  int
 	lasts bool
 	since wire.Time
-	cause Cause // of the last request that has failed
+	// cause is that of the last request that has failed, at failedAt.
+	cause    Cause
+	failedAt wire.Time
+}
+
+// add counts a new request. A stall goes on through a pause between two requests, so that calls
+// with short deadlines notice it, but only for a time.
+func (s *stall) add(now wire.Time, pause wire.Duration) {
+	if s.lasts && s.open == 0 && now.Sub(s.failedAt) > pause {
+		s.lasts = false
+	}
+	s.open++
 }
 
 // missed records that a request has not reached a leader that serves.
@@ -21,7 +32,7 @@ func (r *Request) missed(now wire.Time) {
 	if !s.lasts {
 		s.lasts, s.since = true, now
 	}
-	s.cause = r.Cause
+	s.cause, s.failedAt = r.Cause, now
 }
 
 // reached records that a leader that serves has said something about a request.

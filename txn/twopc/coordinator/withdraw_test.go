@@ -187,7 +187,24 @@ var safeWithdrawals = []withdrawScenario{
 		s.want(s.committed == "", "the transaction commits")
 		s.ends(ResultConflict)
 	}},
-	{"or that the vote became binding", "doubtful-vote-withdrawn", func(s *story) {
+	{"a copy may even lack the feature level, and have the proposal", "old-copy-binds-proposal", func(*story) {
+		s := newStory(feature.Withdraw - 1)
+		copied := len(s.shards[shardA].log)
+		s.shards[shardA].append(s.now, [][]byte{replicated.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Withdraw}))})
+		s.write(owner, "level", shardA)
+		s.sent = nil
+		s.voteUnheard()
+		proposal := s.sent[slices.IndexFunc(s.sent, func(m message) bool { return m.kind == wire.KindPrepare && m.to == shardA })]
+		s.lose(down(shardB))
+		s.leave()
+		s.lose(down(owner))
+		s.restart(shardA, copied, func(state *replicated.State, op wire.Op, _ [][]byte) {
+			state.RestoreCopy(op, [][]byte{replicated.Encode(proposal.kind, proposal.body)})
+		})
+		s.pass(recovered)
+		s.ends(ResultConflict)
+	}},
+	{"a copy may lack that the vote became binding", "doubtful-vote-withdrawn", func(s *story) {
 		s.voteUnheard()
 		copied := len(s.shards[shardA].log)
 		s.lose(recoversAtB)
@@ -410,6 +427,17 @@ var promptWithdrawals = []withdrawScenario{
 		s.begin(shardA, shardB)
 		s.pass(3 * soon)
 		s.want(s.clients[owner].Stats().Withdrawn == 0, "it is withdrawn")
+	}},
+	{"an old stall says nothing about the present", "stall-never-fades", func(s *story) {
+		s.delay(down(shardB))
+		read := func(c *Coordinator, token uint64) { c.Read(s.now, token, [][]byte{s.key("k", shardB)}, true) }
+		unanswered := s.call(owner, read)
+		s.pass(soon)
+		s.clients[owner].Cancel(s.now, unanswered)
+		s.pass(wire.Second)
+		s.call(owner, read)
+		_, isDown := s.clients[owner].Down(s.now, ClassRead, shardB)
+		s.want(!isDown, "the shard counts as down at once")
 	}},
 	{"each retry at a slow shard waits longer", "patience-stays", func(s *story) {
 		for range maxStrikes + 1 {
