@@ -126,6 +126,9 @@ func (g *garbageCollection) collect(now wire.Time, wall txn.Timestamp) (duties d
 	if n == 0 && due {
 		g.next = now.Add(collectInterval)
 		bound = min(g.clockBefore(now, max(g.cfg.Retention, g.cfg.History)), g.readers.needed(now))
+		if g.restsOnGarbage(wall) {
+			bound = min(g.state.Clock(), g.readers.needed(now))
+		}
 		// A Collect takes all of a key's versions up to its time, and a hot key has very many.
 		n, below = g.state.Garbage(bound, maxCollected)
 		if n < maxCollected {
@@ -140,6 +143,14 @@ func (g *garbageCollection) collect(now wire.Time, wall txn.Timestamp) (duties d
 		duties.Propose(wire.KindCollect, twopc.CollectBody.Append(nil, &twopc.Collect{Below: min(below, bound-more) + i}))
 	}
 	return duties
+}
+
+// restsOnGarbage reports whether the shard has had no entry for the whole retention, and has many
+// old versions. Its clock stands still without entries, so they would stay in its memory and in its
+// checkpoints. A few are not worth an entry.
+func (g *garbageCollection) restsOnGarbage(wall txn.Timestamp) bool {
+	rested := wire.Duration(wall - g.state.Clock())
+	return rested > max(g.cfg.Retention, g.cfg.History) && g.memory.garbageBytes() > defaultGarbageBytes
 }
 
 // garbageBytes returns about what old versions and tombstones take.

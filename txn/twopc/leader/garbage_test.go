@@ -50,6 +50,26 @@ func TestOldVersionsGoAfterTheRetention(t *testing.T) {
 	}
 }
 
+func TestAShardWithoutWritesDropsManyOldVersions(t *testing.T) {
+	o := keeper(t, 10*wire.Second, 1<<30)
+	const versions = 1000
+	for seq := range uint64(versions) {
+		o.logAt(txn.Timestamp(o.now), o.overwrite(1+seq, "k", 10_000))
+	}
+	for second := 1; second <= 20; second++ {
+		o.now = o.now.Add(wire.Second)
+		o.Tick(o.now)
+		o.takeReady()
+		if batch := o.pending; len(batch) > 0 {
+			o.pending = nil
+			o.logAt(txn.Timestamp(o.now), batch...)
+		}
+		if n := o.Stats().Store.Versions; second < 10 && n != versions || second == 20 && n != 1 {
+			t.Fatalf("%d versions after %d s", n, second)
+		}
+	}
+}
+
 // Old versions are removed before the end of the retention if they take too much memory.
 func TestOverwritesDoNotGrow(t *testing.T) {
 	o := keeper(t, 60*wire.Second, 64<<10)
