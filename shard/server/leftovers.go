@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/anodekv/anode/internal/shard/backupage"
@@ -36,6 +37,9 @@ const (
 	backupSkew = 10 * time.Second
 )
 
+// errOutdated ends a checkpoint whose rest would take longer than a new one.
+var errOutdated = errors.New("much of the data in the checkpoint was deleted meanwhile")
+
 // replicaSize is the size of a replica at one time.
 type replicaSize struct {
 	// live is what the keys and their newest values take in a checkpoint. whole is the size of a
@@ -49,6 +53,9 @@ func sizeOf(state *participant.Reader, stats journal.Stats) replicaSize {
 	return replicaSize{liveBytes(state), state.SnapshotBytes(), stats.Position + stats.Syncs*syncBytes}
 }
 
+// farBelow reports whether a checkpoint of this size would be much smaller than some bytes.
+func (s replicaSize) farBelow(bytes int64) bool { return bytes > s.whole+s.whole/2+leastShrunk }
+
 func liveBytes(state *participant.Reader) int64 {
 	s := state.Store().Stats()
 	return s.Live + int64(s.Keys)*savedKeyBytes
@@ -58,7 +65,8 @@ func liveBytes(state *participant.Reader) int64 {
 // and then the goroutine that looks for checkpoints.
 type leftovers struct {
 	// older is the most live bytes between the two checkpoints, and newer the most since then.
-	older, newer int64
+	// begun is the most since the beginning of the last checkpoint, which may not be complete.
+	older, newer, begun int64
 	// now is the latest size, and reviewed the one at the last review.
 	now, reviewed replicaSize
 	reviewAt      time.Time // zero until the replica runs
@@ -68,14 +76,17 @@ type leftovers struct {
 
 // note takes the size of a replica that runs.
 func (l *leftovers) note(at time.Time, size replicaSize) {
-	l.now, l.newer = size, max(l.newer, size.live)
+	l.now, l.newer, l.begun = size, max(l.newer, size.live), max(l.begun, size.live)
 	if l.reviewAt.IsZero() {
 		l.reviewed, l.reviewAt = size, at.Add(reviewEvery)
 	}
 }
 
-// checkpointed notes that a checkpoint of the latest size is complete.
-func (l *leftovers) checkpointed() { l.older, l.newer = l.newer, l.now.live }
+// beginCheckpoint notes that a checkpoint of the latest size begins.
+func (l *leftovers) beginCheckpoint() { l.begun = l.now.live }
+
+// checkpointed notes that it is complete.
+func (l *leftovers) checkpointed() { l.older, l.newer = l.newer, l.begun }
 
 // review reports whether an early checkpoint is due. disk returns the size of all files.
 func (l *leftovers) review(at time.Time, disk func() int64) (due bool) {
@@ -84,7 +95,7 @@ func (l *leftovers) review(at time.Time, disk func() int64) (due bool) {
 	}
 	now, before := l.now, l.reviewed
 	l.reviewed, l.reviewAt = now, at.Add(reviewEvery)
-	shrunk := max(l.older, l.newer) > now.whole+now.whole/2+leastShrunk
+	shrunk := now.farBelow(max(l.older, l.newer))
 	shrinking := now.live < before.live-before.live/shrinkingShare
 	quiet := now.written-before.written < quietBytes
 	return shrunk && !shrinking || quiet && disk() > diskPerData*now.whole+emptyDisk

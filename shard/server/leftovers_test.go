@@ -22,6 +22,7 @@ func earlyCheckpoints(periods []period) (after []int) {
 		at, written = at.Add(reviewEvery), written+uint64(p.writes*1e6)
 		l.note(at, replicaSize{p.live * 1e6, p.live * 1e6, written})
 		if l.review(at, func() int64 { return p.disk * 1e6 }) {
+			l.beginCheckpoint()
 			l.checkpointed()
 			after = append(after, i)
 		}

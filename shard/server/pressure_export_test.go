@@ -62,3 +62,32 @@ func (n *Node) PressedCheckpoint(overwrite func(), within time.Duration) (err er
 	defer cancel()
 	return n.journals.writeSnapshot(ctx, s, file, state, 1e6)
 }
+
+// CheckpointAcross begins a checkpoint of shard 0, calls a function, and writes the checkpoint. It
+// reports whether that was given up because its data is gone.
+func (n *Node) CheckpointAcross(change func()) (outdated bool, err error) {
+	s, ctx := n.hosted.find(0), context.Background()
+	for !s.checkpointing.CompareAndSwap(false, true) {
+		time.Sleep(time.Millisecond)
+	}
+	defer s.checkpointing.Store(false)
+	var file *journal.Checkpoint
+	var state *participant.Snapshot
+	for file == nil && err == nil {
+		err = s.do(ctx, func(r *replica.Replica) {
+			snapshot, records, _ := engineOf(r).Checkpoint()
+			state = snapshot
+			file, _ = s.journal.BeginCheckpoint(state.Op(), records)
+			s.leftovers.note(time.Now(), sizeOf(engineOf(r).Participant(), s.journal.Stats()))
+		})
+	}
+	if err != nil {
+		return false, err
+	}
+	change()
+	err = n.journals.writeSnapshot(ctx, s, file, state, 0)
+	if errors.Is(err, errOutdated) {
+		return true, nil
+	}
+	return false, err
+}
