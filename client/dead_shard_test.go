@@ -184,7 +184,9 @@ var paymentScenarios = []struct {
 		for i := range calls {
 			ctx := p.in(500 * time.Millisecond)
 			go func() {
-				err := byAdding(ctx, p.db, p.at(1, i), p.at(deadShard, i))
+				err := p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+					return errors.Join(tx.Add(ctx, p.at(1, i), -1), tx.Add(ctx, p.at(deadShard, i), 1))
+				}, client.Attempts(1)) // a withdrawal costs no attempt
 				if !failedAt(err, client.ErrUnavailable, deadShard) || ctx.Err() == nil {
 					failures <- fmt.Errorf("payment %d: %v", i, err)
 					return
