@@ -22,7 +22,8 @@ func trimJournal(t *testing.T) string {
 	h.enter(0, 0, 0, paxos.Empty)
 	for range 3 {
 		succeed(t, h.checkpoint(10))
-		for range 100 {
+		// The open segment has room for the records of the next checkpoints.
+		for i := 0; i < 100 || h.writer.segments.offset > int64(h.cfg.SegmentBytes/2); i++ {
 			h.chosen = wire.Op(len(h.log))
 			h.record(nil, []paxos.Entry{{Op: h.chosen + 1, Body: bytes.Repeat([]byte(secret), 100)}})
 			h.awaitDurable()
