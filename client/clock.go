@@ -20,8 +20,8 @@ func (c *Client) Now(ctx context.Context) (time.Time, error) {
 	return time.Unix(0, int64(t)), err
 }
 
-// NowFor is [Client.Now] by the clocks of the shard that has a key. The key expires by those. They
-// differ from the clocks of other shards if several nodes have wrong clocks.
+// NowFor is [Client.Now] by the clocks of the shard that has a key. The key expires by these
+// clocks. They differ from the clocks of other shards if several nodes have wrong clocks.
 func (c *Client) NowFor(ctx context.Context, key string) (time.Time, error) {
 	if err := c.checkKey("now", key); err != nil {
 		return time.Time{}, err

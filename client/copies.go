@@ -42,7 +42,7 @@ type hiddenPosition = link.Position
 
 // Copies returns the shards that have no leader. For each it names the latest copy among the nodes
 // that answer. If there are such shards, Copies takes some seconds. [Client.SnapshotWith] reads the
-// copies. Only an admin may see them: others get [ErrDenied] if a node holds one.
+// copies. Only an admin may see them: other users get [ErrDenied] if a node holds a copy.
 //
 // Copies waits for a replica that loads its data, because it may hold the latest copy. It fails
 // with [ErrUnavailable] if a node runs, but its replica neither answers nor advances for 30 s. With

@@ -1,5 +1,6 @@
 // Package client is the Go client of anode, a transactional key-value store. Single operations and
 // transactions are strictly serializable. A transaction can span any number of keys and shards.
+// docs/guarantees.md lists all guarantees.
 //
 //	db, err := client.Open(ctx, client.Config{Servers: []string{"10.0.0.1:7000"}})
 //	if err != nil {
@@ -10,8 +11,8 @@
 // [ConfigFromEnv] returns the configuration from the environment, as the command anode reads it.
 //
 // A [Client] is safe for concurrent use. Open one and share it: the more goroutines use it at the
-// same time, the fewer datagrams each operation costs. Calls do not wait behind larger ones or
-// those for other shards, and return when their context ends.
+// same time, the fewer datagrams each operation costs. Calls do not wait behind larger calls or
+// calls for other shards, and return when their context ends.
 //
 // # Single keys
 //
@@ -33,10 +34,10 @@
 //	})
 //
 // Transactions are optimistic. If another transaction changes what the function has read, Update
-// runs the function again, until the context ends. For keys that many transactions write, use
-// [Txn.Add] and the like, which read nothing. [Client.View] does the same for functions that
-// only read. [UpdateValue] and [ViewValue] are for functions with a result. [Client.Begin] returns
-// a transaction that the caller commits and repeats.
+// retries the function, until the context ends. For keys that many transactions write, use
+// [Txn.Add] and the like, which read nothing. [Client.View] does the same for functions that only
+// read. [UpdateValue] and [ViewValue] are for functions with a result. [Client.Begin] returns a
+// transaction that the caller commits and retries.
 //
 // # Hash tags
 //
@@ -50,8 +51,8 @@
 // # Scans and snapshots
 //
 // [Txn.Scan] returns the keys of a range in order, from all shards. [Client.Snapshot] shows all
-// keys at one moment and never conflicts with writers, so it suits long scans. [Client.SnapshotAt]
-// shows them at a recent time of day.
+// keys at one timestamp and never conflicts with writers, so it suits long scans.
+// [Client.SnapshotAt] shows them at a recent time of day.
 //
 // # Watches
 //
@@ -61,10 +62,10 @@
 //
 // # Errors
 //
-// The errors of calls are an [*Error] that wraps one of the errors defined in this package, or that
-// of the context. The function of a transaction can return any other. Test for them with
-// [errors.Is]. [ErrOutcomeUnknown] needs attention: the transaction may have committed. The client
-// never repeats it. [Client.Outcome] returns what became of it.
+// The errors of calls are an [*Error] that wraps one of the errors defined in this package, or the
+// error of the context. The function of a transaction can return any other error. Test for them
+// with [errors.Is]. [ErrOutcomeUnknown] needs attention: the transaction may have committed. The
+// client never retries it. [Client.Outcome] returns what became of it.
 //
 // # Traces and metrics
 //

@@ -21,7 +21,7 @@ var (
 	// ErrNotFound means that the key does not exist.
 	ErrNotFound = errors.New("not found")
 	// ErrConflict means that another transaction has changed what this one has read, or that those
-	// keys have moved to another shard. Nothing was applied. Run it again as a new transaction.
+	// keys have moved to another shard. Nothing was applied. Retry it as a new transaction.
 	ErrConflict = errors.New("conflict with another transaction")
 	// ErrConditionFailed means that a key does not have the value that a PutIfAbsent or
 	// CompareAndSwap expects, or that the sum of an AddWithin is out of its bounds. Nothing was
@@ -63,12 +63,12 @@ var (
 	// wrong then. [Client.Snapshot] and reads of the present do not depend on clocks. It also
 	// means that a stamp is more than a second ahead of a shard's clocks, see [StampTo].
 	ErrClock = errors.New("the shard cannot tell what it held at that time of day")
-	// ErrUnsupported means that the request needs a feature level that a shard has not reached,
-	// for example during an upgrade. Nothing was applied.
+	// ErrUnsupported means that the request needs a feature that a shard does not have yet, for
+	// example during an upgrade. Nothing was applied.
 	ErrUnsupported = errors.New("not supported yet")
-	// ErrDenied means that the user lacks the right to a key, or that its credential is revoked.
-	// The error text names the user and the key. Nothing was applied, and trying again does not
-	// help until an admin changes the rights. From [Client.Outcome] it is also an
+	// ErrDenied means that the user has no permission for a key, or that its credential is revoked.
+	// The error text names the user and the key. Nothing was applied, and retrying does not help
+	// until an admin changes the permissions. From [Client.Outcome] it is also an
 	// [ErrOutcomeUnknown], and says nothing about the transaction.
 	ErrDenied = errors.New("denied")
 	// ErrClosed means that the client is closed. Nothing was applied.

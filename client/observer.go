@@ -9,9 +9,9 @@ import (
 // Observer follows the operations of a [Client], for traces and metrics. The goroutines that use
 // the client call its methods, also at the same time. So they must be fast.
 //
-// Operations can be parts of others: an update reads, and ends with a commit. Begin gets the
-// context of the outer operation then, if the function of the transaction passes its context on.
-// Calls that fail before anything is sent, because an argument is invalid, are not reported.
+// Operations can be parts of other operations: an update reads, and ends with a commit. Begin gets
+// the context of the outer operation then, if the function of the transaction passes its context
+// on. Calls that fail before anything is sent, because an argument is invalid, are not reported.
 type Observer interface {
 	// Begin is called when an operation begins. The operation uses the context that Begin returns.
 	Begin(ctx context.Context, op Op) context.Context
@@ -39,7 +39,7 @@ type Op struct {
 type Result struct {
 	Op
 	Duration time.Duration
-	// Attempts counts how often the operation ran. It runs again after a conflict.
+	// Attempts counts how often the operation ran. It is retried after a conflict.
 	Attempts int
 	// ConflictKey is the key of the last conflict, even if a later attempt succeeded. It is empty
 	// if there was no conflict or its key is not known.

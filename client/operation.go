@@ -12,15 +12,15 @@ import (
 // Add adds to the number at a key and returns the sum. Numbers are stored as decimal text and must
 // fit an int64. A key that does not exist counts as 0. The key keeps its expiry.
 //
-// The shard adds, so concurrent calls do not conflict. Each one takes effect once: after
-// [ErrOutcomeUnknown], ask [Client.Outcome] before you repeat it.
+// The shard adds, so concurrent calls do not conflict. Each call takes effect once: after
+// [ErrOutcomeUnknown], ask [Client.Outcome] before you retry it.
 func (c *Client) Add(ctx context.Context, key string, delta int64) (sum int64, err error) {
 	sum, _, err = c.operate(ctx, "add", key, txn.Write{Op: txn.OpAdd, Value: txn.Number(delta)}, nil)
 	return sum, err
 }
 
-// AddExpiring is [Client.Add] for a counter that must not stay, such as that of a rate limit. If it
-// creates the key, it gives it the expiry. A key that exists keeps its own, or stays without one.
+// AddExpiring is [Client.Add] for a counter that must expire, as in a rate limit. It sets the
+// expiry only if it creates the key. An existing key keeps its own expiry, or stays without one.
 func (c *Client) AddExpiring(ctx context.Context, key string, delta int64, expiry PutOption) (sum int64, err error) {
 	w := txn.Write{Op: txn.OpAdd, Value: txn.Number(delta)}
 	if w.Expiry, err = parseExpiry("add", key, []PutOption{expiry}); err != nil {
@@ -50,8 +50,8 @@ func (c *Client) PutIfAbsent(ctx context.Context, key string, value []byte, opts
 
 // CompareAndSwap sets a key to next if its value is old, and reports whether it did. If old is nil,
 // the key must not exist. If next is nil, the key is deleted. Use []byte{} for an empty value.
-// After [ErrOutcomeUnknown] the key may have been changed. The new value never expires; for one
-// that does, use [Txn.CompareAndSwap].
+// After [ErrOutcomeUnknown] the key may have been changed. The new value never expires; for a value
+// that expires, use [Txn.CompareAndSwap].
 func (c *Client) CompareAndSwap(ctx context.Context, key string, old, next []byte, opts ...Option) (swapped bool, err error) {
 	_, swapped, err = c.operate(ctx, "cas", key, compareAndSwap(old, next), opts)
 	return swapped, err
@@ -90,9 +90,9 @@ func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts 
 }
 
 // Add adds to the number at a key at the commit, like [Client.Add]. The transaction does not depend
-// on what the key holds, so others can add to it meanwhile. That holds over several shards, too,
-// unless the transaction has hot keys in two of them. If the transaction also reads the key,
-// the value that it gets includes the sum, and is validated like every other.
+// on what the key holds, so other transactions can add to it meanwhile. That holds over several
+// shards, too, unless the transaction has hot keys in two of them. If the transaction also reads
+// the key, the value that it gets includes the sum, and is validated like every other.
 //
 // [Txn.Sum] returns the result after the commit. If the key does not hold a number, the commit
 // fails with [ErrNotNumber].

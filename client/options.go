@@ -18,8 +18,8 @@ type options struct {
 }
 
 // Attempts limits how often the function runs. It must be at least 1. Without this option, only the
-// context limits it. If the last attempt meets a conflict, the error is [ErrConflict]. A run does
-// not count if it fails because keys that it has read have moved to another shard.
+// context limits it. If the last attempt meets a conflict, the error is [ErrConflict]. An attempt
+// does not count if it fails because keys that it has read have moved to another shard.
 func Attempts(n int) Option {
 	return func(o *options) {
 		o.attempts = n
@@ -43,20 +43,20 @@ const (
 // transaction of high priority usually runs during the pauses of those of low priority.
 const urgencyFactor = 4
 
-// Priority sets the place of a transaction after a conflict. Where transactions take turns, one
-// with [High] counts as a second older than it is, and one with [Low] as a second younger. A pause
-// takes a quarter of the normal time with High, and four times as long with Low. Use Low for
-// background work, and High sparingly.
+// Priority sets the place of a transaction after a conflict. Where transactions take turns, a
+// transaction with [High] counts as a second older than it is, and with [Low] as a second younger.
+// The backoff before a retry takes a quarter of the normal time with High, and four times as long
+// with Low. Use Low for background work, and High sparingly.
 func Priority(u Urgency) Option { return func(o *options) { o.priority = u } }
 
-// Staleness lets [Client.View] read the database as it was d ago. All reads show the same moment.
-// They need no validation, never conflict, and take one round trip per shard. [Client.Update] does
-// not accept this option.
+// Staleness lets [Client.View] read the database as it was d ago. All reads are at the same
+// timestamp. They need no validation, never conflict, and take one round trip per shard.
+// [Client.Update] does not accept this option.
 //
 // See [Client.SnapshotAt] for what such reads guarantee. They fail with [ErrTooOld] if the shards
-// no longer keep values of that time. The time is that of the shards ([Client.Now]), not of this
-// machine. If a shard cannot tell what it held d ago, because its clock was wrong, View shows the
-// present.
+// no longer keep values of that time. The clocks of the shards decide ([Client.Now]), and not the
+// clock of this machine. If a shard cannot tell what it held d ago, because its clock was wrong,
+// View shows the present.
 func Staleness(d time.Duration) Option { return func(o *options) { o.staleness = d } }
 
 // parseOptions returns the options, or an error if one is invalid.

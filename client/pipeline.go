@@ -13,15 +13,15 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// Pipelined lets [Client.Update] begin at a hot key before the transaction in front has committed.
-// The function then reads the value that this one is about to write. So a key that many
-// transactions read and write passes on in one round trip, and waits for no disk.
+// Pipelined lets [Client.Update] begin at a hot key before the transaction ahead of it has
+// committed. The function then reads the value that the transaction ahead is about to write. So a
+// key that many transactions read and write passes on in one round trip, and waits for no disk.
 //
-// Such a tentative value may never be committed. Nothing that follows from it gets out of Update: a
-// run that has read one commits only if the key has that value by then. If the run ends in any
-// other way, also with an error or a panic, the function runs again with committed values. That
-// does not count for [Attempts]. So the function must have no effects outside of tx, not even
-// harmless ones such as to fill a cache.
+// Such an uncommitted value may never be committed. Update returns no result that depends on it: an
+// attempt that has read an uncommitted value commits only if the key has that value by then. If the
+// attempt ends in any other way, even with an error or a panic, the function is retried with
+// committed values. That does not count for [Attempts]. So the function must have no side effects
+// outside of tx, not even idempotent ones such as filling a cache.
 //
 // It helps if the hot keys lie in one shard, and each transaction sets them with [Txn.Put], without
 // an expiry. Read other keys before them, or in the same [Txn.GetAll].

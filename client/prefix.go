@@ -20,12 +20,12 @@ const deleteListed = 4 * deleteBatchKeys
 
 // DeletePrefix deletes the keys that begin with a prefix, and returns how many it has found and
 // deleted. The prefix must not be empty. If it contains a whole hash tag, only that shard is
-// needed. The call also ends while others add keys.
+// needed. The call finishes even while other clients add keys.
 //
-// It is not atomic. It deletes up to 1,000 keys at a time, in ascending order, so others can see a
-// part of the keys gone, and a key that is written meanwhile may stay. After an error the number is
-// that of the keys that are certainly deleted. Call it again for the rest. To delete all keys or
-// none, scan and delete them in one [Client.Update].
+// It is not atomic. It deletes up to 1,000 keys at a time, in ascending order, so readers can see a
+// part of the keys gone, and a key that is written meanwhile may stay. After an error, the number
+// counts only the keys that are certainly deleted. Call it again for the rest. To delete all keys
+// or none, scan and delete them in one [Client.Update].
 func (c *Client) DeletePrefix(ctx context.Context, prefix string) (int64, error) {
 	const op = "delete prefix"
 	if prefix == "" {

@@ -10,14 +10,14 @@ import (
 	"github.com/anodekv/anode/internal/client/conn"
 )
 
-// ErrRefounded means that the nodes now belong to another founding of the cluster: they were
-// started with empty data directories, or with those of another cluster. The client has closed
-// itself, and the error is an [ErrClosed] too, or an [ErrOutcomeUnknown]. That of a watch is also
-// an [ErrTooOld]. See [Client.Reopen].
+// ErrRefounded means that the nodes now belong to another bootstrap of the cluster: they were
+// started with empty data directories, or with the data directories of another cluster. The client
+// has closed itself, and the error is an [ErrClosed] too, or an [ErrOutcomeUnknown]. The error of a
+// watch is also an [ErrTooOld]. See [Client.Reopen].
 var ErrRefounded = conn.ErrRefounded
 
 // Ping returns when a node of the cluster has answered. It needs no shard that serves. It fails
-// with [ErrRefounded] if the cluster was founded again. A client that makes no calls does not
+// with [ErrRefounded] if the cluster was bootstrapped again. A client that makes no calls does not
 // notice that.
 func (c *Client) Ping(ctx context.Context) error {
 	switch err := c.conn.Ping(ctx); {

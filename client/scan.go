@@ -47,9 +47,10 @@ type Pair struct {
 // transaction has read before, the scan shows the same values.
 //
 // Scan fetches the keys in pages while the loop runs. The commit validates the part of the range
-// that the loop has reached. If another transaction adds, changes or deletes a key there, the
-// result is a conflict. [Client.Update] and [Client.View] protect the range in their next run.
-// The renewals of a lock of package lock are no such change, if the transaction may write.
+// that the loop has reached, so there are no phantoms. If another transaction adds, changes or
+// deletes a key there, the result is a conflict. [Client.Update] and [Client.View] protect the
+// range in their next attempt. The renewals of a lock of package lock are no such change, if the
+// transaction may write.
 //
 // The values of a page share their memory. To keep a few of many for long, copy them.
 func (t *Txn) Scan(ctx context.Context, opts ScanOptions) iter.Seq2[Pair, error] {
@@ -143,8 +144,9 @@ func (t *Txn) next(ctx context.Context, cur *cursor) (pair Pair, ok bool, err er
 	}
 }
 
-// Scan returns the keys of a range in order, with their values at one moment. It is a transaction
-// of its own and keeps all pairs in memory. For large ranges, set a Limit or use [Client.Snapshot].
+// Scan returns the keys of a range in order, with their values as of one instant. It is a
+// transaction of its own and keeps all pairs in memory. For large ranges, set a Limit or use
+// [Client.Snapshot].
 //
 // A scan that needs one page of each shard usually takes a single round trip. Like [Client.View] it
 // needs a second one if it asks several shards, and one of the pages has changed since this client

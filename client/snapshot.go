@@ -14,8 +14,8 @@ import (
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
-// Snapshot shows the database at one moment. [Client.Snapshot] and [Client.SnapshotAt] return one.
-// It is safe for concurrent use.
+// Snapshot shows the database at one timestamp. [Client.Snapshot] and [Client.SnapshotAt] return
+// one. It is safe for concurrent use.
 type Snapshot struct {
 	c *Client
 	readTime
@@ -24,13 +24,14 @@ type Snapshot struct {
 	brief  bool // see [link.Brief]
 }
 
-// Snapshot returns a view of the database at the present moment. It contains everything that was
+// Snapshot returns a view of the database at the current timestamp. It contains everything that was
 // acknowledged before the call, and may contain some of what commits during the call. It needs no
 // validation and never conflicts with writers, so it suits long scans.
 //
-// The shards determine the moment together, and it has whole transactions with any clocks. But if
-// their clocks differ, it can have a write that was made during the call, and lack an earlier one
-// of another client. So it is serializable, but not strictly. [Client.View] is.
+// The shards determine the timestamp together. The snapshot has whole transactions, whatever their
+// clocks show. But if their clocks differ, it can have a write that was made during the call, and
+// lack an earlier write of another client. So it is serializable, but not strictly serializable
+// like [Client.View].
 //
 // Shards keep its values while a scan of it runs, and for 30 s after each read. If they need the
 // memory, or later, reads can fail with [ErrTooOld].
@@ -128,11 +129,11 @@ func (c *Client) commitMoment(ctx context.Context, op string, k *conn.Call) (Sta
 // SnapshotAt returns a view of the database at a time of day. It shows all transactions that
 // committed up to then, and no others. Like [Client.Snapshot] it never conflicts with writers.
 //
-// SnapshotAt promises less than Snapshot. Commit times come from the clocks of the shards' nodes,
-// not from that of this machine; [Client.Now] returns the time by those clocks. A transaction that
-// was acknowledged before the call, even one of this client, may have a later commit time and be
-// missing. So the view is serializable, but not strictly. If the time is ahead of the shards'
-// clocks, reads wait.
+// SnapshotAt promises less than Snapshot. Commit timestamps come from the clocks of the shards'
+// nodes, not from the clock of this machine; [Client.Now] returns the time by those clocks. A
+// transaction that was acknowledged before the call, even one of this client, may have a later
+// commit timestamp and be missing. So the view is serializable, but not strictly. If the time is
+// ahead of the shards' clocks, reads wait.
 //
 // If the clocks of most nodes of a shard were wrong, the shard cannot tell what it held at a time
 // of day. Reads then fail with [ErrClock], until the time that these clocks showed has passed.
@@ -140,7 +141,7 @@ func (c *Client) SnapshotAt(t time.Time) *Snapshot {
 	return &Snapshot{c: c, readTime: readTime{max(1, txn.Timestamp(t.UnixNano())), true}}
 }
 
-// Time returns the moment that the snapshot shows, by the clocks of the shards.
+// Time returns the timestamp that the snapshot shows, by the clocks of the shards.
 func (s *Snapshot) Time() time.Time { return time.Unix(0, int64(s.at)) }
 
 // Get returns the value of a key, or [ErrNotFound] if the key did not exist.

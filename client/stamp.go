@@ -72,7 +72,8 @@ func (s Stamp) IsZero() bool { return s == Stamp{} }
 // Compare returns -1 if s is before other, +1 if it is after it, and 0 if they are the same place.
 func (s Stamp) Compare(other Stamp) int { return s.at.Compare(other.at) }
 
-// Time returns the commit time, by the clocks of the shards. Several commits can have the same one.
+// Time returns the commit timestamp, by the clocks of the shards. Several commits can have the same
+// timestamp.
 func (s Stamp) Time() time.Time {
 	if s.IsZero() {
 		return time.Time{}
@@ -119,7 +120,7 @@ func (s *Stamp) UnmarshalText(text []byte) (err error) {
 // StampTo lets [Client.Update] or [Client.CompareAndSwap] store the stamp of its commit. It stores
 // the zero Stamp if the transaction fails or writes nothing.
 //
-// The stamp is higher than all that this client has got before. If one of those is more than a
-// second ahead of a shard's clocks, Update fails with [ErrClock]. With commit: tapir, the option
+// The stamp is higher than all that this client has got before. If one of those stamps is more than
+// a second ahead of a shard's clocks, Update fails with [ErrClock]. With commit: tapir, the option
 // costs a second round trip, because only the logs know the stamp.
 func StampTo(stamp *Stamp) Option { return func(o *options) { o.stamp = stamp } }

@@ -7,7 +7,7 @@ type Stats struct {
 	Operations uint64
 	InFlight   int
 	// Conflicts counts commits that failed because of another transaction. Retries counts how often
-	// a transaction ran again for that reason.
+	// a transaction was retried for that reason.
 	Conflicts uint64
 	Retries   uint64
 	// UnknownOutcomes counts commits that may or may not have taken effect; see
@@ -16,15 +16,16 @@ type Stats struct {
 	// Withdrawn counts the transactions over several shards that the client has taken back, because
 	// a shard did not vote or the context ended.
 	Withdrawn uint64
-	// Merged counts transactions that were committed together with those of other callers.
+	// Merged counts transactions that were committed together with transactions of other callers.
 	Merged uint64
 	// HotCommits counts the commits over several shards that went to the shard of a hot key last,
-	// to take no lock there. Pipelined counts the committed runs that began with a tentative value.
+	// to take no lock there. Pipelined counts the committed attempts that began with an uncommitted
+	// value.
 	HotCommits, Pipelined uint64
 	// ShortReads counts the reads, pages and validations for which the client has asked the
-	// followers itself, which saves a round trip. LongReads counts the other ones, except those of
-	// the past. A read counts once for each shard, or for each key if it shares its request with
-	// others.
+	// followers itself, which saves a round trip: the fast path. LongReads counts the reads on the
+	// slow path. Neither counts snapshot reads. A read counts once for each shard, or for each key
+	// if it shares its request with other reads.
 	ShortReads, LongReads uint64
 }
 

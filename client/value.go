@@ -6,8 +6,8 @@ import (
 	"github.com/anodekv/anode/internal/client/conn"
 )
 
-// UpdateValue is [Client.Update] for functions with a result. It returns the result of the run that
-// was committed, or the zero value and an error.
+// UpdateValue is [Client.Update] for functions with a result. It returns the result of the attempt
+// that was committed, or the zero value and an error.
 func UpdateValue[T any](ctx context.Context, c *Client, fn func(ctx context.Context, tx *Txn) (T, error), opts ...Option) (T, error) {
 	return withValue(ctx, c, "update", false, fn, opts)
 }
@@ -35,9 +35,9 @@ func withValue[T any](ctx context.Context, c *Client, op string, readOnly bool, 
 // GetMulti returns the values of several keys, in the same order. It asks all shards at once. The
 // value of a key that does not exist is nil.
 //
-// Each value is what [Client.Get] would return. Keys of one shard show one moment. Keys of
-// different shards may not. If that matters, use [Client.View] and [Txn.GetAll], which may take a
-// second round trip. One call can read up to 1024 keys of each shard. If there are more, it fails
+// Each value is what [Client.Get] would return. The keys of one shard are read atomically, but keys
+// of different shards are not. If that matters, use [Client.View] and [Txn.GetAll], which may take
+// a second round trip. One call can read up to 1024 keys of each shard. If there are more, it fails
 // with [ErrTooLarge], unless keys have moved between shards: then it reads them in a transaction.
 func (c *Client) GetMulti(ctx context.Context, keys ...string) ([][]byte, error) {
 	for _, key := range keys {

@@ -8,7 +8,7 @@ import (
 )
 
 // ClientOf returns the ID of a client that has a credential and has drawn salt at random. A shard
-// opens a session only for such an ID. So no user can take the ID of another one's client, even at
+// opens a session only for such an ID. So no user can take the ID of another user's client, even at
 // a shard where that client has no session. Clients of the user "default" choose their IDs freely.
 func ClientOf(credential wire.CredentialID, salt uint64) ClientID {
 	if credential == 0 {

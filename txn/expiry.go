@@ -14,7 +14,7 @@ type Expiry int64
 // TTL returns the expiry at a positive duration after the commit.
 func TTL(d wire.Duration) Expiry { return Expiry(-d) }
 
-// Time returns when a value with this commit time expires, or 0 if it never does.
+// Time returns when a value with this commit timestamp expires, or 0 if it never does.
 func (e Expiry) Time(commit Timestamp) Timestamp {
 	if e >= 0 {
 		return Timestamp(e)

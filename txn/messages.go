@@ -10,7 +10,7 @@ import (
 // ReadRequest asks a leader for the newest committed value of each key. If a prepared transaction
 // writes a key, the read waits for its outcome.
 type ReadRequest struct {
-	// Nonce identifies the request. The reply repeats it.
+	// Nonce identifies the request. The reply echoes it.
 	Nonce uint64
 	Keys  [][]byte
 	// Linearizable makes the leader confirm its leadership after the request has arrived
@@ -22,8 +22,8 @@ type ReadRequest struct {
 	// same in every log.
 	Time Timestamp
 	// TimeOfDay: Time was read from a clock. Otherwise it is the time of a commit. The difference
-	// matters if the shard's clock was ahead of the wall clocks, because its commit times are then
-	// later than the time of day.
+	// matters if the shard's clock was ahead of the wall clocks, because its commit timestamps are
+	// then later than the time of day.
 	TimeOfDay bool
 	// ForUpdate: this is the first read of a transaction that may write the keys. If they are
 	// contended, the leader answers such reads one after the other, the highest Age first. Age is
@@ -39,8 +39,8 @@ type ReadRequest struct {
 	// Purpose, if not zero, makes a request without keys one about a turn or about old versions.
 	// Turn is the rank of the turn, and Stable and Written are its keys. Older servers answer as
 	// for any read without keys. With ForUpdate, the turn may begin while a key is locked.
-	// docs/design/concurrency.md describes turns. A request with Keys and a Turn takes tentative
-	// values, see docs/design/hot-keys.md.
+	// docs/design/concurrency.md describes turns. A request with Keys and a Turn accepts
+	// uncommitted values, see docs/design/hot-keys.md.
 	Purpose         uint8
 	Turn            uint64
 	Stable, Written []Range
@@ -69,14 +69,14 @@ type ReadReply struct {
 	Values []Value
 	// Applied is the last op that the leader has applied. No op after Changed has written or
 	// deleted one of the keys. Both are 0 for reads of the past, and from older servers. Applied is
-	// also 0 if a power cut could take a value without the other shards' part of its transaction.
+	// also 0 if a power loss could take a value without the other shards' part of its transaction.
 	Applied, Changed wire.Op
 	// Skipped has the bit 1<<i if the value of key i of a shared read is missing.
 	Skipped uint64
 	// Skips: this leader knows shared reads, so none of them waits for a lock.
 	Skips bool
 	// Granted: the client has the turn for which it has asked, or a reservation. For a user who may
-	// not read all keys, Stable has those of the request that it may read.
+	// not read all keys, Stable has the ranges of the request that it may read.
 	Granted bool
 	Stable  []Range
 	// Terms say which followers can confirm the leader's answers, and whether they still have to
@@ -93,7 +93,7 @@ type ReadReply struct {
 type ValidateRequest struct {
 	Nonce uint64
 	Work  Work // without writes
-	// Ownership and Asks are those of [ReadRequest].
+	// Ownership and Asks are the same as in [ReadRequest].
 	Ownership wire.Op
 	Asks      bool
 }
@@ -127,7 +127,7 @@ type SessionReply struct {
 	Client  ClientID
 	First   uint64
 	Session wire.Op
-	// Generation is that of the group.
+	// Generation is the group's generation.
 	Generation wire.Generation
 	// Reserved: the session admits only transactions that delete one key.
 	Reserved bool
@@ -146,12 +146,12 @@ type EndSession struct {
 	Session wire.Op
 	// LowWater is the client's last one, see [Submit].
 	LowWater uint64
-	// Credential is that of the session.
+	// Credential comes from the session.
 	Credential wire.CredentialID
 }
 
 // Submit is a command with a transaction on a single shard. The shard validates and applies it in
-// one step. A client that repeats it must send the same bytes.
+// one step. A client that retransmits it must send the same bytes.
 type Submit struct {
 	ID      ID
 	Session wire.Op
@@ -159,22 +159,24 @@ type Submit struct {
 	// numbers are applied on all shards and known to the client. The shards may forget them.
 	LowWater uint64
 	Work     Work
-	// After is the latest commit time that the client has seen. The transaction gets a later one,
-	// unless that is far ahead of the shard's clocks. With Stamped, the leader refuses it then.
+	// After is the latest commit timestamp that the client has seen. The transaction gets a later
+	// one, unless that is far ahead of the shard's clocks. With Stamped, the leader refuses it
+	// then.
 	After   Timestamp
 	Stamped bool
 	// FullQuorum: the client may have sent the transaction to all replicas, and waits for
-	// [wire.FastFollowers] followers before an early decision.
+	// [wire.FastFollowers] followers before it decides on the fast path.
 	FullQuorum bool
-	// Parts are those of a merged transaction. They are not encoded if they are empty.
+	// Parts describe the parts of a merged transaction. They are not encoded if they are empty.
 	Parts Parts
-	// Credential is that of the session. The transaction needs its rights.
+	// Credential comes from the session. The transaction needs its permissions.
 	Credential wire.CredentialID
-	// Ownership and Turn are those of [ReadRequest]. The log ignores Turn.
+	// Ownership and Turn are the same as in [ReadRequest]. The log ignores Turn.
 	Ownership wire.Op
 	Turn      uint64
 	// Unfinished is the number of the last transaction at this shard that LowWater has passed
-	// although it is not finished, or 0. The shard keeps the commits up to it for the others.
+	// although it is not finished, or 0. The shard keeps the commits up to it for the other
+	// participants.
 	Unfinished uint64
 }
 
@@ -239,7 +241,7 @@ type TxnReply struct {
 	Sums []int64
 	// Awaited: a request waits for the outcome of the transaction (StatusYes).
 	Awaited bool
-	// Provisional: a power cut can still take this vote (StatusYes, StatusNo, and StatusCommitted
+	// Provisional: a power loss can still take this vote (StatusYes, StatusNo, and StatusCommitted
 	// of the last participant). The caller may learn what follows from it, and other shards may
 	// not. The final vote follows.
 	Provisional bool
@@ -265,11 +267,11 @@ type TxnReply struct {
 // tapir.
 type EarlyReply struct {
 	ID ID
-	// Hash is that of the proposal.
+	// Hash is the hash of the proposal.
 	Hash   uint64
 	Status Status
 	Key    []byte // see [TxnReply]
-	// View is that of the leader, and Incarnations are those of all members of its group.
+	// View is the leader's view, and Incarnations has the incarnations of all members of its group.
 	View         wire.View
 	Incarnations []wire.Incarnation
 }
@@ -334,7 +336,7 @@ func (r Reason) String() string {
 
 // Refusal answers a request that was refused.
 type Refusal struct {
-	// Kind, and Nonce or ID, are those of the request.
+	// Kind, and Nonce or ID, are copied from the request.
 	Kind   wire.Kind
 	Nonce  uint64
 	ID     ID

@@ -20,8 +20,9 @@ const MaxParts = math.MaxUint8 + 1
 // write without a key has the key of its n-th read.
 type Parts []byte
 
-// Fit reports whether the numbers are those of so many writes, in ascending order. The order of the
-// stamps is then that of the writes, so a watch and the store agree on which write is the last.
+// Fit reports whether the numbers can number so many writes, in ascending order. The order of the
+// stamps is then the order of the writes, so a watch and the store agree on which write is the
+// last.
 func (p Parts) Fit(writes int) bool { return len(p) == writes && slices.IsSorted(p) }
 
 // OfPart returns the stamp of one part of a merged transaction. s is the result of [StampOf], which

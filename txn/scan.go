@@ -22,7 +22,7 @@ const (
 // committed values. An empty End means no upper bound. The reply is a page, which may cover only a
 // part of the range.
 type ScanRequest struct {
-	// Nonce identifies the request. The reply repeats it.
+	// Nonce identifies the request. The reply echoes it.
 	Nonce      uint64
 	Start, End []byte
 	// Limit bounds the pairs of the page. With 0 the shard decides.
@@ -41,11 +41,11 @@ type ScanRequest struct {
 	// Linearizable asks the leader to confirm that it still leads, see [ReadRequest]. It has no
 	// effect with Time or Copy.
 	Linearizable bool
-	// Ownership is that of [ReadRequest].
+	// Ownership is the same as in [ReadRequest].
 	Ownership wire.Op
 	// KeysOnly leaves out the values. Older servers send them all the same.
 	KeysOnly bool
-	// Asks and Small are those of [ReadRequest].
+	// Asks and Small are the same as in [ReadRequest].
 	Asks  bool
 	Small bool
 }
@@ -68,18 +68,18 @@ type ScanReply struct {
 	Pairs []Pair
 	More  bool
 	Next  []byte
-	// Time is that of the last command in the copy. At is zero if the replica has no copy.
+	// Time is the timestamp of the last command in the copy. At is zero if the replica has no copy.
 	Time Timestamp
 	// Count is the number of keys in the page if the request was CountOnly.
 	Count uint64
-	// Linearizable means that the page was current at some moment after the request had arrived.
+	// Linearizable means that the page was current at some instant after the request had arrived.
 	// Then no key in the part that it covers was written or deleted after the op Changed. Older
 	// servers set neither.
 	Linearizable bool
 	Changed      wire.Op
 	// Bytes is the size of the counted keys and their values. Older servers leave it 0.
 	Bytes uint64
-	// Terms are those of [ReadReply].
+	// Terms are the same as in [ReadReply].
 	Terms []byte
 }
 
@@ -96,8 +96,8 @@ func (r *ScanReply) Covered(q *ScanRequest) Range {
 	return covered
 }
 
-// Rest returns the request for the next page. It is valid only with More. Two pages show two
-// moments and must be validated, so the request is not linearizable.
+// Rest returns the request for the next page. It is valid only with More. Two pages can show two
+// different states and must be validated, so the request is not linearizable.
 func (r *ScanReply) Rest(q ScanRequest) ScanRequest {
 	q.Linearizable = false
 	if q.Reverse {

@@ -12,7 +12,7 @@ import (
 )
 
 // MembersChanged is the detail with which followers refuse requests once the members of their shard
-// have changed. It is for clients that keep the members with which they were opened. The others
+// have changed. It is for clients that keep the members with which they were opened. Other clients
 // drop it.
 const MembersChanged = "the members have changed: restart the program"
 
@@ -73,10 +73,10 @@ func (r *TopologyReply) node(name string) (n topology.Node, v NodeVersion, ok bo
 }
 
 // Merge returns what is known after another reply of the same founding. The members of each group
-// are those of the later epoch, and each address is that of the higher version. So a node that is
-// behind takes nothing back. A node that the other reply lacks is dropped, unless it is a member or
-// that reply is behind. Shards and facts about slots are those of both. A reply of a cluster that
-// was founded with other shards is ignored. Merge changes neither reply.
+// come from the later epoch, and each address from the higher version. So a node that is behind
+// takes nothing back. A node that the other reply lacks is dropped, unless it is a member or that
+// reply is behind. Shards and facts about slots come from both. A reply of a cluster that was
+// bootstrapped with other shards is ignored. Merge changes neither reply.
 func (r *TopologyReply) Merge(other *TopologyReply) TopologyReply {
 	t, o := &r.Topology, &other.Topology
 	if o.Cluster != t.Cluster || other.founding() != r.founding() || int64(len(o.Groups)) != int64(o.Map.Shards) {

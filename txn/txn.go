@@ -29,7 +29,7 @@ func (id ID) Compare(other ID) int {
 	return cmp.Compare(id.Seq, other.Seq)
 }
 
-// Position is a moment in a shard's history: the command with this index in the batch of this op.
+// Position is a point in a shard's history: the command with this index in the batch of this op.
 // The zero Position is before all others.
 type Position struct {
 	Op    wire.Op
@@ -55,8 +55,8 @@ func (p Position) String() string {
 	return fmt.Sprintf("%d.%d", p.Op, p.Index)
 }
 
-// Timestamp is a commit time in nanoseconds since the Unix epoch. A leader proposes it, and the log
-// makes it monotone. Timestamps of different shards are comparable.
+// Timestamp is a commit timestamp in nanoseconds since the Unix epoch. A leader proposes it, and
+// the log makes it monotone. Timestamps of different shards are comparable.
 type Timestamp int64
 
 // Read records the read of one key: the position of the version, or the position at which the key
@@ -87,8 +87,8 @@ type Write struct {
 	Delete bool
 	Op     Operation
 	Old    []byte // see [OpIfEqual] and [OpAddWithin]
-	// Expiry is that of the new value. [OpAdd] and [OpAppend] keep the key's expiry instead, but
-	// OpAdd gives this one to a key that it creates.
+	// Expiry is the expiry of the new value. [OpAdd] and [OpAppend] keep the key's expiry instead,
+	// but OpAdd gives this one to a key that it creates.
 	Expiry Expiry
 }
 

@@ -77,7 +77,7 @@ func (s *Selection) Covers(key []byte) bool {
 // WatchRequest asks a leader for the changes after a stamp. The leader answers when it has some,
 // when it has settled the time Need, or after [WatchWait].
 type WatchRequest struct {
-	// Nonce identifies the request. The reply repeats it.
+	// Nonce identifies the request. The reply echoes it.
 	Nonce uint64
 	// Watch identifies the watch at its client. A request replaces an earlier one that still waits.
 	Watch  uint64
@@ -88,7 +88,7 @@ type WatchRequest struct {
 	Skip uint32
 	// Need, if not 0, is a time that the shard is to settle. The leader moves the clock there.
 	Need Timestamp
-	// Ownership is that of [ReadRequest].
+	// Ownership is the same as in [ReadRequest].
 	Ownership wire.Op
 	// Wait asks for a longer wait than [WatchWait]. Older servers ignore it.
 	Wait wire.Duration
@@ -106,7 +106,7 @@ type WatchReply struct {
 	// Through is the stamp up to which the client now has all changes that the shard will ever
 	// have. Changes with a later stamp are the beginning of the next commit.
 	Through Stamp
-	// More means that the reply ends before the shard's settled time.
+	// More means that the reply ends before the shard's resolved timestamp.
 	More bool
 }
 

@@ -32,9 +32,9 @@
 // The header of a batch says whether it is the first one of its write.
 //
 // A segment counts up to the position where the next one begins. This is how a process drops a torn
-// tail, and how it repeats a failed write: it begins a new segment at an earlier position. No batch
-// is ever repeated in the same segment, because after a failed sync the system may regard data as
-// written that is not. Every process begins a new segment, too.
+// tail, and how it retries a failed write: it begins a new segment at an earlier position. No batch
+// is ever written again in the same segment, because after a failed sync the system may regard data
+// as written that is not. Every process begins a new segment, too.
 //
 // # Checkpoints
 //

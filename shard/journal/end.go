@@ -12,8 +12,8 @@ import (
 type End struct {
 	// Position is that in the stream after the last valid batch, or 0.
 	Position uint64
-	// Op and Proposed are those of the last entry that was found, or 0. It need not be chosen.
-	// Entries are not found in a batch that begins amid a record.
+	// Op and Proposed describe the last entry that was found, or 0. It need not be chosen. Entries
+	// are not found in a batch that begins amid a record.
 	Op       wire.Op
 	Proposed int64
 	// Torn names the newest segment if that does not end with a valid batch. This is no damage

@@ -79,8 +79,9 @@ func (r *ring) copyTo(next *ring) (err error) {
 }
 
 // RepairRing checks that the next process would find the ring, and makes a new one otherwise. The
-// results are those of [Journal.RepairFiles], which must be called next, by the same goroutine.
-// inReplica runs a function in the replica's goroutine and waits for it, or never runs it.
+// results are the same as for [Journal.RepairFiles], which must be called next, by the same
+// goroutine. inReplica runs a function in the replica's goroutine and waits for it, or never runs
+// it.
 func (j *Journal) RepairRing(inReplica func(func())) (lost, err error) {
 	w := j.writer
 	w.busy.Lock()

@@ -15,7 +15,7 @@ const (
 
 // Busy says how busy a replica's loop is. It uses at most one core.
 type Busy struct {
-	// Share is the part of the last moment in which the loop did not wait for datagrams.
+	// Share is the part of the recent past in which the loop did not wait for datagrams.
 	Share float64
 	// Lasting is its average over about a minute.
 	Lasting float64

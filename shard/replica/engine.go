@@ -83,7 +83,7 @@ type Ready struct {
 	Members *paxos.Membership
 	// Left: the group no longer needs this replica, and this engine has ended.
 	Left bool
-	// Differs: the replica's data differs from that of a majority. It takes no part any more.
+	// Differs: the replica's data differs from the majority's. It takes no part any more.
 	Differs bool
 	// Reload: the engine has ended without other duties, see [ErrReload].
 	Reload bool
@@ -120,7 +120,7 @@ type Reply struct {
 	To   wire.Addr
 	Kind wire.Kind
 	Body []byte
-	// Ticket is that of the request. The reply is sent under its keys.
+	// Ticket comes from the request. The reply is sent under its keys.
 	Ticket wire.Ticket
 }
 

@@ -13,9 +13,9 @@ type Journal interface {
 	// again later.
 	Append(*paxos.JournalRecords) error
 	// Durable returns the last view and op that survive the end of the process, and with
-	// Config.AwaitSync also that of the machine.
+	// Config.AwaitSync also a power loss.
 	Durable() (wire.View, wire.Op)
-	// Lags reports whether a power cut would take more than the loss window. It is not called with
+	// Lags reports whether a power loss would take more than the loss window. It is not called with
 	// Config.AwaitSync.
 	Lags() bool
 	// SetPinned notes that there may be entries which only the offload has stored, in memory that
@@ -25,7 +25,7 @@ type Journal interface {
 
 // AsyncJournal is implemented by a journal whose entries are durable before they are on disk.
 type AsyncJournal interface {
-	// OnDisk returns the last view and op that survive a power cut.
+	// OnDisk returns the last view and op that survive a power loss.
 	OnDisk() (wire.View, wire.Op)
 	// WriteNow begins to write what was appended. The replica needs a turn when that is done.
 	WriteNow()
@@ -33,8 +33,8 @@ type AsyncJournal interface {
 
 // DiskCounting is implemented by an engine that counts what the disks of its group hold.
 type DiskCounting interface {
-	// OnDisk reports that the log of a view survives a power cut up to an op. It is not called with
-	// Config.AwaitSync.
+	// OnDisk reports that the log of a view survives a power loss up to an op. It is not called
+	// with Config.AwaitSync.
 	OnDisk(t Instant, view wire.View, op wire.Op)
 }
 
@@ -42,7 +42,7 @@ type DiskCounting interface {
 type Journaled interface {
 	// Synced reports that the log of a view is on disk up to an op.
 	Synced(t Instant, view wire.View, op wire.Op)
-	// DiskLags reports whether a power cut would take more than the loss window. As long as it
+	// DiskLags reports whether a power loss would take more than the loss window. As long as it
 	// would, the replica must not acknowledge anything new.
 	DiskLags(t Instant, lags bool)
 }

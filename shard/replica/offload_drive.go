@@ -62,8 +62,9 @@ type OffloadStats struct {
 	Offloaded uint64 `json:"offloaded" metric:"offload_entries_total,way=offloaded" help:"Entries of a follower: acknowledged by the kernel (offloaded), or by user space while the offload was armed (claimed) or not (plain)."`
 	Claimed   uint64 `json:"claimed" metric:"offload_entries_total,way=claimed"`
 	Plain     uint64 `json:"plain" metric:"offload_entries_total,way=plain"`
-	// KernelCommands counts the commands in the entries of Offloaded, and ProcessCommands those in
-	// the others. Entries differ in size, so these show which part of the work the kernel does.
+	// KernelCommands counts the commands in the entries of Offloaded, and ProcessCommands the
+	// commands in all other entries. Entries differ in size, so these show which part of the work
+	// the kernel does.
 	KernelCommands  uint64 `json:"kernel_commands" metric:"offload_commands_total,by=kernel" help:"Commands in the entries of a follower: acknowledged by the kernel, or by the process."`
 	ProcessCommands uint64 `json:"process_commands" metric:"offload_commands_total,by=process"`
 	// ClaimsLost counts the entries that the kernel took while user space was about to.

@@ -15,7 +15,7 @@ import (
 // SyncJournal is implemented by a journal that tells when any record is on disk, and not only an
 // entry. With Config.AwaitSync and another journal, a replica answers no proposals.
 type SyncJournal interface {
-	// Positions returns the end of what was appended, and up to where a start after a power cut
+	// Positions returns the end of what was appended, and up to where a start after a power loss
 	// would find it. The replica needs a turn when that rises.
 	Positions() (end, saved uint64)
 }

@@ -25,9 +25,9 @@ const minSessionTimeout = time.Minute
 
 // Config configures a node.
 type Config struct {
-	// Topology is the layout with which the cluster is founded. Later the nodes keep the layout
-	// themselves, and it only gives their addresses. A node that joins, or has its data directory
-	// already, needs none, or only nodes.
+	// Topology is the layout with which the cluster is bootstrapped. Later the nodes keep the
+	// layout themselves, and it only gives their addresses. A node that joins, or has its data
+	// directory already, needs none, or only nodes.
 	Topology topology.Topology
 	// Name is the name of this node.
 	Name string
@@ -47,11 +47,11 @@ type Config struct {
 	// then.
 	Disks func(topology.ReplicaRef) replica.Disk
 	// DirectoryFile, if set with Disks, replaces the file with the layout of the cluster. It begins
-	// empty. Without it a node that restarts must hear of all changes from the others.
+	// empty. Without it a node that restarts must hear of all changes from the other nodes.
 	DirectoryFile *[]byte
 	// Clock, if set, replaces the clocks of this machine.
 	Clock replica.Clock
-	// Loses and Cuts, if set, are those of [replica.Config]. Several goroutines call them.
+	// Loses and Cuts, if set, are passed to [replica.Config]. Several goroutines call them.
 	Loses func(wire.Kind) bool
 	Cuts  func(wire.GroupID, wire.Addr) bool
 	// LookUp, if set, replaces the system's resolver. It returns the address of a host.
@@ -74,9 +74,9 @@ type Config struct {
 	// DatagramBytes bounds the payload of the node's UDP packets, as PacketBytes of
 	// [transport.Options] does. 0 means what the interface and the path carry without fragments.
 	DatagramBytes int
-	// MemoryLimit is how many bytes the node's process may use. 0 means the limit of its control
-	// group or, if there is none, the machine's memory divided by the number of nodes on it. The
-	// limit for the data of the node's shards follows from it.
+	// MemoryLimit is how many bytes the node's process may use. 0 means the limit of its cgroup or,
+	// if there is none, the machine's memory divided by the number of nodes on it. The limit for
+	// the data of the node's shards follows from it.
 	MemoryLimit int64
 	// WatchHistory is how many bytes of the latest changes each replica keeps for watches. 0 means
 	// 16 MiB. All replicas together keep at most a sixteenth of MemoryLimit.

@@ -32,9 +32,9 @@ const (
 	memoryWatch = time.Second
 )
 
-// ProcessMemory returns how much memory this process may take: the limit of its control groups or,
-// if they have none, the memory of the machine that it can get. It is 0 if the system does not say,
-// which only Linux does.
+// ProcessMemory returns how much memory this process may take: the limit of its cgroups or, if they
+// have none, the memory of the machine that it can get. It is 0 if the system does not say, which
+// only Linux does.
 func ProcessMemory() int64 { return process.Limit(1) }
 
 // DataLimit returns how much memory the data of a node may take, given its [Config.MemoryLimit] and

@@ -286,7 +286,7 @@ func (n *Node) SetOffloads(ctx context.Context, id *topology.ID, wanted replica.
 	return n.switchOffloads(ctx, id, func(replica.Offloads) replica.Offloads { return wanted })
 }
 
-// DropOffloads switches some offloads off in the same way. The others stay as they are.
+// DropOffloads switches some offloads off in the same way. The other offloads stay as they are.
 func (n *Node) DropOffloads(ctx context.Context, id *topology.ID, these replica.Offloads) error {
 	return n.switchOffloads(ctx, id, func(now replica.Offloads) replica.Offloads { return now &^ these })
 }

@@ -146,8 +146,8 @@ type ReplicaState struct {
 // Normal reports whether the replica takes part in its shard.
 func (s *ReplicaState) Normal() bool { return s.Err == nil && s.Status == paxos.Normal }
 
-// Status asks all replicas at the same time, so that one that does not answer does not delay the
-// others. It leaves out those that are no members: learners, and replicas that are about to go.
+// Status asks all replicas at the same time, so that a silent replica does not delay the rest. It
+// leaves out those that are no members: learners, and replicas that are about to go.
 func (n *Node) Status(ctx context.Context) []ReplicaState {
 	all, _, _ := n.askMembers(ctx)
 	out := make([]ReplicaState, len(all))

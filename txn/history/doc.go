@@ -4,8 +4,8 @@
 // block when it is full. Adding a change copies the key and a short value, and allocates nothing
 // once the history is full. Long values stay in the memory of the store.
 //
-// The order of the log is nearly that of the stamps. A transaction over several shards is applied
-// after others with later stamps. So [History.Read] sorts, and writers do not pay for it.
+// The order of the log is nearly the order of the stamps. A transaction over several shards is
+// applied after others with later stamps. So [History.Read] sorts, and writers do not pay for it.
 //
 // All replicas add the same changes, but each has its own limit. Therefore the history is no part
 // of the hash of the replicated state.

@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// ErrMalformed means that blocks are not those of a history.
+// ErrMalformed means that blocks do not form a history.
 var ErrMalformed = errors.New("the history of changes is malformed")
 
 // Head describes the blocks of a snapshot.
@@ -39,7 +39,7 @@ type Loader struct {
 	missing Head // Blocks and Sum are those of what has not arrived
 }
 
-// Load begins to replace the history by that of a snapshot after an op.
+// Load begins to replace the history by the history in a snapshot after an op.
 func (h *History) Load(op wire.Op, head Head) Loader {
 	h.Reset(head.Forgotten)
 	h.watched = head.Watched

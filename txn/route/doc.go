@@ -1,7 +1,7 @@
 // Package route sends requests to the leaders of groups until they are answered.
 //
 // A [Sender] remembers for each group which replica leads it. It learns that from answers, from
-// refusals, which name a newer view, and from silence. It repeats unanswered requests with
+// refusals, which name a newer view, and from silence. It retransmits unanswered requests with
 // exponential back-off, except while the leader still answers earlier ones. Clients use it for
 // their shards. A leader uses it to ask other groups about transactions.
 //
@@ -12,13 +12,14 @@
 // calls [Sender.Stop] when one is answered. Time comes in as an argument, and requests go out
 // through [Config.Out].
 //
-// A request whose answer is 20 ms later than usual is repeated only if a later one has been
-// answered. If the leader answers nothing, the client repeats a few requests as probes, and the
-// others after 500 ms at the latest. Otherwise each pause of a leader would multiply its work. An
+// A request whose answer is 20 ms later than usual is retransmitted only if a later one has been
+// answered. If the leader answers nothing, the client retransmits a few requests as probes, and the
+// rest after 500 ms at the latest. Otherwise each pause of a leader would multiply its work. An
 // answer that waits for disks gets twice the time that such answers have taken recently.
 //
 // A view names its leader only together with the number of members. So until it knows them, a
 // client stays with a replica that says that it leads, and otherwise tries one after the other.
-// Then it repeats its open requests at once. A leader that asks another shard about a transaction
-// takes the members from its node's cluster metadata, whenever a question is refused or overdue.
+// Then it retransmits its open requests at once. A leader that asks another shard about a
+// transaction takes the members from its node's cluster metadata, whenever a question is refused or
+// overdue.
 package route

@@ -129,8 +129,8 @@ func (s *Sender) tickAsking(now wire.Time) {
 	}
 }
 
-// Relocate must be called when the members of a group have changed, or the address of one. It
-// calls [Config.Replicas] and [Config.Epoch] again, and repeats the unanswered requests at once.
+// Relocate must be called when the members of a group have changed, or the address of one. It calls
+// [Config.Replicas] and [Config.Epoch] again, and retransmits the unanswered requests at once.
 func (s *Sender) Relocate(now wire.Time, id wire.GroupID) {
 	g := s.groups[id]
 	if g == nil {

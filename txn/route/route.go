@@ -63,8 +63,8 @@ type Stats struct {
 	Overdue uint64
 }
 
-// Sender sends requests to the leaders of groups and repeats them until they are answered. It is
-// not safe for concurrent use.
+// Sender sends requests to the leaders of groups and retransmits them until they are answered. It
+// is not safe for concurrent use.
 type Sender struct {
 	Stats Stats
 
@@ -102,7 +102,7 @@ func (s *Sender) Group(id wire.GroupID) *Group {
 	return g
 }
 
-// Send sends a new request and repeats it until [Sender.Stop] is called.
+// Send sends a new request and retransmits it until [Sender.Stop] is called.
 func (s *Sender) Send(now wire.Time, r *Request) {
 	s.add(now, r)
 	s.transmit(now, r, r.Group.leader)
@@ -349,7 +349,7 @@ func (s *Sender) findLeader(now wire.Time, r *Request, by wire.ReplicaID, why *t
 }
 
 // Follows takes a view that a replica follows. A leader that was deposed may go on answering reads
-// on the short way, so its silence cannot show that.
+// on the fast path, so its silence cannot show that.
 func (s *Sender) Follows(now wire.Time, g *Group, v wire.View) {
 	if !s.sawLater(now, g, v) {
 		s.newView(now, g, v)

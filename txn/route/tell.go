@@ -33,7 +33,7 @@ func (s *Sender) TellAll(g *Group, kind wire.Kind, body []byte) {
 	}
 }
 
-// TellSome sends a message once, to those of some replicas that are known.
+// TellSome sends a message once, to each of some replicas whose address is known.
 func (s *Sender) TellSome(g *Group, some []wire.ReplicaID, kind wire.Kind, body []byte) {
 	for _, to := range some {
 		if g.has(to) {

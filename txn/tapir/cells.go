@@ -10,7 +10,8 @@ import (
 
 // Keys hide a transaction in the head of its proposal, which kernel programs and listeners can
 // read. Cell is the same for all logins under one master, and Hash belongs to one login. The zero
-// Keys are for proposals in clear, against which a listener can test guesses of keys and values.
+// Keys are for proposals in plaintext, against which a listener can test guesses of keys and
+// values.
 type Keys struct{ Cell, Hash wire.Key }
 
 // KeysOf returns the keys of proposals under a ticket. secrets may be nil.
@@ -24,14 +25,14 @@ func (k Keys) Head(id txn.ID, command []byte) wire.ProposalID {
 	return wire.ProposalID{Client: uint64(id.Client), Seq: id.Seq, Hash: k.Hash.Hash(command)}
 }
 
-// Cells is [Keys.Cells] for a proposal in clear.
+// Cells is [Keys.Cells] for a proposal in plaintext.
 func Cells(id txn.ID, w *txn.Work) (cells [wire.ProposalCells]wire.Cell, ok bool) {
 	return Keys{}.Cells(id, w)
 }
 
-// Cells returns the cells of a transaction: that of its ID, and those of all keys of its work at
-// one shard. It returns false for work that followers do not record: without keys, with ranges, or
-// with too many keys or bytes. The client sends the cells along, so that a kernel program need not
+// Cells returns the cells of a transaction: one for its ID, and one for each key of its work at one
+// shard. It returns false for work that followers do not record: without keys, with ranges, or with
+// too many keys or bytes. The client sends the cells along, so that a kernel program need not
 // understand the command. Replicas compare them with their own result.
 func (k Keys) Cells(id txn.ID, w *txn.Work) (cells [wire.ProposalCells]wire.Cell, ok bool) {
 	keys, bytes := len(w.Reads)+len(w.Writes), 0

@@ -1,4 +1,4 @@
-// Package tapir has the client's half of early decisions, after TAPIR (SOSP 2015): a transaction is
+// Package tapir has the client's half of the fast path, after TAPIR (SOSP 2015): a transaction is
 // decided when one message has reached the replicas and come back.
 //
 // The client sends a transaction to all replicas of its participants. The leader of each group says

@@ -23,9 +23,9 @@ const (
 	calmAfter = 256
 )
 
-// Pace finds out for one client whether commits with early decisions are faster than those without.
+// Pace finds out for one client whether commits are faster on the fast path than on the slow path.
 // Near hosts, a failed follower, frequent conflicts or a busy machine can make them slower. The
-// zero Pace begins with early decisions.
+// zero Pace begins with the fast path.
 //
 // All commits under way share the machines. So a single commit on the other path would not show
 // what that path costs, and a trial has many more commits than are under way. The results of the
@@ -62,11 +62,11 @@ func (b *burst) ends(underway int) bool {
 // slower reports whether early decisions have lost half of the trials.
 func (p *Pace) slower() bool { return bits.OnesCount8(p.lost) >= 4 }
 
-// Proposes reports whether commits ask for early decisions now.
+// Proposes reports whether commits try the fast path now.
 func (p *Pace) Proposes() bool { return p.trial == p.slower() }
 
-// Propose reports whether the next commit should ask for an early decision. underway is the number
-// of commits that are not complete.
+// Propose reports whether the next commit should try the fast path. underway is the number of
+// commits that are not complete.
 func (p *Pace) Propose(underway int) bool {
 	if p.burst.ends(underway) && p.slower() {
 		*p = Pace{}
@@ -113,7 +113,7 @@ func (p *Pace) compare() (gain bool) {
 	return early.of() < log.of()
 }
 
-// Took records how long a commit took that had asked for an early decision, or that had not.
+// Took records how long a commit took that had tried the fast path, or that had not.
 func (p *Pace) Took(proposed bool, d wire.Duration) { p.TookQueued(proposed, d, d) }
 
 // TookQueued is like Took, for a caller that knows how long the commit would take without queues.

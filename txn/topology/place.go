@@ -7,9 +7,9 @@ import "fmt"
 // panics unless 1 <= replicas <= len(nodes).
 //
 // It assigns the replicas to the nodes in a circle, so the members of one group are neighbours, and
-// hence distinct. The member that leads the fewest groups so far becomes replica 0. The others
-// follow in the order of the circle, so that later views have different leaders in different
-// groups.
+// hence distinct. The member that leads the fewest groups so far becomes replica 0. The other
+// members follow in the order of the circle, so that later views have different leaders in
+// different groups.
 func Place(nodes []Node, groups, replicas int) []Group {
 	if replicas < 1 || replicas > len(nodes) {
 		panic(fmt.Sprintf("shard: %d replicas cannot be placed on %d nodes", replicas, len(nodes)))

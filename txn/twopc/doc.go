@@ -11,10 +11,12 @@
 // have voted yes, the transaction is committed. The coordinator reports that to its caller and then
 // sends a [Commit] to all participants. If one has voted no, it sends an [Abort].
 //
-// There is no decision log. The votes determine the outcome.
+// There is no decision log, as in the parallel commits of CockroachDB. The votes determine the
+// outcome.
 //
 // The shard of a hot key gets its Prepare after all others have voted. Its vote is then the
-// decision, so it commits at once and takes no locks. See docs/design/hot-keys.md.
+// decision, so it commits at once and takes no locks: the last-agent optimization. See
+// docs/design/hot-keys.md.
 //
 // # Withdrawing
 //
@@ -30,7 +32,7 @@
 //   - A withdrawn vote keeps its locks until the withdrawal is on disk, because a power loss could
 //     bring the yes back. Then the leader logs a [Settle].
 //
-// # Power cuts
+// # Power loss
 //
 // A group can lose the end of its log while others keep running. So a leader gives a vote, an
 // outcome or the answer to an [Inquiry] only when the disks of its group have the state that the
@@ -38,8 +40,9 @@
 // commits are. A vote that is lost aborts the transaction everywhere.
 //
 // The coordinator gets each vote earlier, too, marked as provisional. It reports the outcome to its
-// caller from these. Like any write of the last moment, such a transaction can be lost as a whole.
-// A failure is final, though: if a cold start could revive the request, the caller waits, too.
+// caller from these. Like any write within the loss window, such a transaction can be lost as a
+// whole. A failure is final, though: if a cold start could revive the request, the caller waits,
+// too.
 //
 // # Secrets
 //
@@ -79,8 +82,8 @@
 //
 // A client that is closed ends its sessions itself ([txn.EndSession]). It does so only if it has no
 // unfinished transaction at the shard. A late copy of the request to open the session opens another
-// one, which nobody uses. Everything else that arrives late names a session that is not open, and
-// is refused.
+// session, which nobody uses. Everything else that arrives late names a session that is not open,
+// and is refused.
 //
 // The protocol assumes that no datagram arrives later than the session timeout, ten minutes by
 // default.
@@ -96,8 +99,8 @@
 // So that all participants agree, each first freezes the transaction by log entry ([Resolve]). A
 // frozen transaction accepts no outcome from the coordinator. When all that hold it have answered
 // that it is frozen, and none knows an outcome from before, each aborts it. A client that was told
-// "committed" in the last moment before the loss is then wrong about the whole transaction, and not
-// about a part of it.
+// "committed" just before the loss is then wrong about the whole transaction, and not about a part
+// of it.
 //
 // A new generation may also begin with a copy of the state that one replica still has. Its records
 // answer questions as usual, except for a yes that was still withdrawable, see [Doubtful].

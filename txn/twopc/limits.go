@@ -21,8 +21,8 @@ const ExpiryLevel = feature.Expiry
 // stamp of its own. Below it they ignore [txn.Parts]. So a client must not merge then.
 const PartsLevel = feature.Parts
 
-// UsersLevel is the feature level from which on shards store user records and check rights. Below
-// it they skip every command that names a credential.
+// UsersLevel is the feature level from which on shards store user records and check permissions.
+// Below it they skip every command that names a credential.
 const UsersLevel = feature.Users
 
 // LargeLevel is the feature level from which on values and transactions can be larger.

@@ -26,16 +26,16 @@ type Prepare struct {
 	Work    txn.Work
 	// Secrets are the hashes of the secrets that prove the outcome.
 	Secrets SecretHashes
-	// After and Stamped are those of [txn.Submit].
+	// After and Stamped are the same as in [txn.Submit].
 	After   txn.Timestamp
 	Stamped bool
 	// Provisional asks for the vote before it is on disk, see [txn.TxnReply]. It implies
 	// [txn.Submit.FullQuorum].
 	Provisional bool
-	// Parts and Credential are those of [txn.Submit].
+	// Parts and Credential are the same as in [txn.Submit].
 	Parts      txn.Parts
 	Credential wire.CredentialID
-	// Ownership, Turn and Unfinished are those of [txn.Submit].
+	// Ownership, Turn and Unfinished are the same as in [txn.Submit].
 	Ownership  wire.Op
 	Turn       uint64
 	Unfinished uint64
@@ -56,7 +56,7 @@ type Commit struct {
 	// Secret is the transaction's commit secret. The coordinator sends it only after the logs of
 	// all participants contain their votes.
 	Secret Secret
-	// Credential is that of the session.
+	// Credential comes from the session.
 	Credential wire.CredentialID
 }
 
@@ -67,7 +67,7 @@ type Abort struct {
 	Because wire.GroupID
 	// Secret is the transaction's abort secret.
 	Secret Secret
-	// Credential is that of the session.
+	// Credential comes from the session.
 	Credential wire.CredentialID
 }
 
@@ -76,14 +76,14 @@ type Abort struct {
 type Resolve struct {
 	ID      txn.ID
 	Session wire.Op
-	// Freeze is only for leaders. It says that a participant has lost its data and that the others
-	// decide. If the transaction is prepared here, it no longer accepts an outcome from the
-	// coordinator.
+	// Freeze is only for leaders. It says that a participant has lost its data and that the other
+	// participants decide. If the transaction is prepared here, it no longer accepts an outcome
+	// from the coordinator.
 	Freeze bool
-	// Credential is that of the session, if Session is set. Otherwise another client asks, and it
+	// Credential comes from the session, if Session is set. Otherwise another client asks, and it
 	// must be one of the same user or of an admin.
 	Credential wire.CredentialID
-	// Ownership is that of [txn.ReadRequest]. It counts only if another client asks.
+	// Ownership is the same as in [txn.ReadRequest]. It counts only if another client asks.
 	Ownership wire.Op
 	// Undecidable comes from a coordinator that cannot decide, because a participant has lost its
 	// data or is down. The leader starts transaction recovery at once. The log ignores it.
@@ -131,7 +131,7 @@ type Inquiry struct {
 	Session    wire.Op
 	ID         txn.ID
 	Freeze     bool // see [Resolve]
-	// Credential is that of the session.
+	// Credential comes from the session.
 	Credential wire.CredentialID
 	Bind       bool // see [Resolve]
 }
@@ -188,7 +188,7 @@ const Never = txn.Timestamp(math.MaxInt64)
 // RollbackInquiry is a question of a group that has lost the end of its log. It asks the leader of
 // another group what that one has lost, and how far it rolls back. See internal/txn/rollback.
 type RollbackInquiry struct {
-	// Of is the group that is asked. Generation is that of the group that asks.
+	// Of is the group that is asked. Generation is the generation of the group that asks.
 	Of         wire.GroupID
 	Generation wire.Generation
 	Round      uint32
@@ -197,12 +197,12 @@ type RollbackInquiry struct {
 // RollbackReply answers a [RollbackInquiry]. It contains either the reason of a refusal or the
 // other fields.
 type RollbackReply struct {
-	// Asked and Round repeat the generation and the round in the question.
+	// Asked and Round echo the generation and the round in the question.
 	Asked  wire.Generation
 	Round  uint32
 	Reason txn.Reason
 	View   wire.View
-	// Generation is that of the group that answers.
+	// Generation is the generation of the group that answers.
 	Generation wire.Generation
 	// Losses are what the group has lost. The last one can change until its cut is final.
 	Losses []Loss
@@ -238,7 +238,7 @@ type Rollback struct {
 	Split uint64
 }
 
-// The encodings of the messages. A [txn.TxnReply] answers those of clients.
+// The encodings of the messages. A [txn.TxnReply] answers the inquiries of clients.
 var (
 	PrepareBody      = coder.Define(wire.KindPrepare, (*Prepare).fields)
 	CommitBody       = coder.Define(wire.KindCommit, (*Commit).fields)

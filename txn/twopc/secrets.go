@@ -4,8 +4,8 @@ import "crypto/sha256"
 
 // Secret proves that an outcome comes from the transaction's coordinator. A coordinator draws two
 // for each transaction, one for its [Commit] and one for its [Abort]. It shows only the one that
-// the logs have decided for. Whoever has seen that one can repeat the outcome elsewhere, but cannot
-// contradict it.
+// the logs have decided for. Whoever has seen that secret can replay the outcome elsewhere, but
+// cannot contradict it.
 //
 // A third secret withdraws votes, see [Resolve]. It is shown before anything is decided, so it
 // proves no outcome.
@@ -21,5 +21,5 @@ func (s *Secret) Hash() SecretHash {
 	return SecretHash(sum[:len(SecretHash{})])
 }
 
-// SecretHashes are those of a transaction's two secrets, the same at all participants.
+// SecretHashes are the hashes of a transaction's two secrets, the same at all participants.
 type SecretHashes struct{ Commit, Abort SecretHash }

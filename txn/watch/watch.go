@@ -3,7 +3,7 @@
 //
 // A watch works in rounds. The owner takes all commits with [Watch.Next], sends [Watch.Requests],
 // and passes the replies to [Watch.Add]. While the watch has nothing, it asks all shards, and the
-// first one with a change ends the round. Then it asks the others to settle the time of that
+// first one with a change ends the round. Then it asks the other shards to settle the time of that
 // change, and waits for all of them.
 //
 // To settle a time costs an idle shard a log entry. Followers cannot do that, so they serve no
@@ -11,11 +11,12 @@
 //
 //   - Snapshots and checkpoints contain the latest changes (package history), or each rolling
 //     restart would end the watches that are behind.
-//   - After a power cut a shard may lack commits that a watch has shown, and times cannot tell
+//   - After a power loss a shard may lack commits that a watch has shown, and times cannot tell
 //     that. So a saved stamp names the generations of its shards, and a part of the bootstrap
 //     number.
-//   - Each transaction carries the latest commit time that its client knows, and the shard's clock
-//     passes it. Otherwise a program could write x and then y, and a watch would show y first.
+//   - Each transaction carries the latest commit timestamp that its client knows, and the shard's
+//     clock passes it. Otherwise a program could write x and then y, and a watch would show y
+//     first.
 //   - A shard does not follow a time that is far ahead. It refuses such a watch or StampTo. Other
 //     transactions commit without this order, so that wrong clocks at one shard do not stop all
 //     others. A refused watch commits an empty transaction at its shards, which moves their clocks
@@ -90,7 +91,7 @@ type Watch struct {
 }
 
 // New returns a watch of the commits after a stamp. The shards must be in ascending order of group,
-// and there must be one. id tells the watch from the others of its client.
+// and there must be one. id tells the watch from the other watches of its client.
 func New(id uint64, selected txn.Selection, after txn.Stamp, shards []Shard) *Watch {
 	w := &Watch{request: txn.WatchRequest{Watch: id, Select: selected, After: after}, need: max(after.Time, 1)}
 	for _, s := range shards {

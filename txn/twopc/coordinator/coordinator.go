@@ -25,7 +25,7 @@ type Config struct {
 	// First is above every sequence number that the client ever used. The default is 1, for a new
 	// client.
 	First uint64
-	// Map is that of the founding. See [Coordinator.SetLayout].
+	// Map is the map of the bootstrap. See [Coordinator.SetLayout].
 	Map topology.Map
 	// Replicas returns the present number of replicas of a group.
 	Replicas func(wire.GroupID) int
@@ -38,7 +38,7 @@ type Config struct {
 	// Secret must be 32 random bytes that nobody else knows. The secrets of transactions are
 	// derived from it.
 	Secret [32]byte
-	// LogOnly, if set, reports whether new transactions must do without early decisions, and new
+	// LogOnly, if set, reports whether new transactions must do without the fast path, and new
 	// reads without questions to followers.
 	LogOnly func() bool
 	// CountsAsSmall, if set, reports whether a read or a scan should end with
@@ -55,7 +55,7 @@ type Config struct {
 	// a short program that ends without waiting for the coordinator leaves no locks behind.
 	FinalFirst int
 
-	// Retry and RetryMax are those of [route.Config].
+	// Retry and RetryMax are the same as in [route.Config].
 	Retry, RetryMax wire.Duration
 	// SessionIdle is how long a session may be idle before the coordinator opens a new one instead.
 	SessionIdle wire.Duration
@@ -233,7 +233,7 @@ func (c *Coordinator) Saw(now wire.Time, g wire.GroupID, view wire.View) { c.sen
 // for replicas that no longer exist may still be in the next [Ready]. The owner drops them.
 func (c *Coordinator) Relocate(now wire.Time, g wire.GroupID) { c.sender.Relocate(now, g) }
 
-// Tick sends delayed Commits, and repeats overdue requests. It has no effect before
+// Tick sends delayed Commits, and retransmits overdue requests. It has no effect before
 // [Coordinator.NextDeadline].
 func (c *Coordinator) Tick(now wire.Time) {
 	c.tickMoves(now)

@@ -47,11 +47,11 @@ type moves struct {
 	removed []*group
 }
 
-// Layout returns the layout that new operations use. At first it is that of [Config.Map].
+// Layout returns the layout that new operations use. At first it follows [Config.Map].
 func (c *Coordinator) Layout() *slots.Layout { return c.layout }
 
 // SetLayout replaces the layout by one that knows at least as much. [Config.Replicas] must know its
-// shards. From the first call on, the owner must obey [Ready.AskDirectory], and repeat operations
+// shards. From the first call on, the owner must obey [Ready.AskDirectory], and retry operations
 // after [ResultMoved]. Before, a shard whose slots have changed causes [ResultRejected].
 //
 // The owner must not commit a read of an earlier layout, unless [slots.Layout.KeptKey] or

@@ -197,5 +197,5 @@ func (cfg *Config) maxBody(g *group) int {
 	return cfg.MaxBody
 }
 
-// Congestion is that of [route.Sender].
+// Congestion calls the same method of [route.Sender].
 func (c *Coordinator) Congestion() wire.Duration { return c.sender.Congestion() }

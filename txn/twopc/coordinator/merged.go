@@ -136,7 +136,8 @@ func carve[S ~[]T, T any](memory *S, n int) S {
 	return list
 }
 
-// Leave lets one caller of a merged transaction stop waiting. The operation goes on for the others.
+// Leave lets one caller of a merged transaction stop waiting. The operation goes on for the other
+// callers.
 //
 // If the transaction was sent, done is that caller's [ResultUnknown], and [Coordinator.Outcome]
 // answers for its ID. The caller's part must never be sent again. Otherwise done is

@@ -66,7 +66,7 @@ const (
 	// ResultNoExpiry means that the last answer of Group had a feature level without expiry.
 	// Nothing was sent.
 	ResultNoExpiry
-	// ResultMoved means that the operation had no effect, because slots have moved. Repeat it at
+	// ResultMoved means that the operation had no effect, because slots have moved. Retry it at
 	// once with [Coordinator.Layout]. The coordinator has done the waiting.
 	ResultMoved
 )
@@ -94,11 +94,11 @@ type Completion struct {
 	Tentative []int
 	// AnswerBytes is the size of an answer for which a leader had no room, with [ResultOverloaded].
 	AnswerBytes int
-	// Consistent means that all Values or Pages were current at one moment during a linearizable
+	// Consistent means that all Values or Pages were current at one instant during a linearizable
 	// read. A transaction that does nothing else needs no validation.
 	Consistent bool
 	// Span says when the Values or Pages were current. A transaction that only reads needs no
-	// validation if its spans have a moment in common.
+	// validation if its spans have an instant in common.
 	Span short.Span
 	// Doubt is zero without [Coordinator.ConfirmLater].
 	Doubt short.Doubt
@@ -114,7 +114,7 @@ type Completion struct {
 	Key     []byte
 	Group   wire.GroupID
 	Failure txn.Failure
-	// Blocked is that of [txn.TxnReply].
+	// Blocked is the same as in [txn.TxnReply].
 	Blocked bool
 	// Outage means that nothing was applied because Group does not serve. The same work can be sent
 	// again when [Coordinator.Down] allows it.
@@ -141,7 +141,7 @@ const (
 	// IgnoredStale means that a refusal belongs to an earlier request of the transaction, or to a
 	// copy that was sent elsewhere.
 	IgnoredStale
-	// IgnoredDuplicate means that the participant repeats an answer. A vote counts once.
+	// IgnoredDuplicate means that the participant has sent an answer again. A vote counts once.
 	IgnoredDuplicate
 	// IgnoredStranger means that the message is for another client, or that its sender does not
 	// take part in the transaction.

@@ -90,7 +90,7 @@ func (c *Coordinator) MayMerge(now wire.Time, groups []wire.GroupID, work *txn.W
 
 // SetCallers has no effect.
 //
-// Deprecated: the times of calls decide about early decisions, and not their number.
+// Deprecated: the times of calls decide about the fast path, and not their number.
 func (*Coordinator) SetCallers(int) {}
 
 // SetCommitDelay has no effect.

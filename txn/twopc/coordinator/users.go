@@ -32,7 +32,7 @@ func (c *Coordinator) onUsers(now wire.Time, from Target, body []byte) {
 
 // SetUsers stores user records at a shard, at most a [rights.Page]. After [ResultCommitted] they
 // are on its disks. After [ResultOverloaded] some have found no room. It needs no session, because
-// a repetition does no harm. Even after [ResultCancelled] the records may be stored.
+// it is idempotent. Even after [ResultCancelled] the records may be stored.
 func (c *Coordinator) SetUsers(now wire.Time, token uint64, g wire.GroupID, records []rights.Encoded) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(true).callers) {

@@ -6,7 +6,7 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// Request is [Leader.RequestFrom] for a request that has arrived in clear.
+// Request is [Leader.RequestFrom] for a request that has arrived in plaintext.
 func (l *Leader) Request(now wire.Time, from wire.Addr, kind wire.Kind, body []byte) {
 	l.RequestFrom(now, wire.Caller{Addr: from}, kind, body)
 }

@@ -38,5 +38,6 @@
 // Commit and Abort each show a secret. An Abort that overtakes its Prepare logs a refusal that
 // holds only for that secret, so a forged one stops nothing. Replicas check secrets when they apply
 // the entry, because the Prepare may be applied after the request has arrived. Package recovery
-// deals with hosts that abandon locks, and refuseCommitTime with commit times that are far ahead.
+// deals with hosts that abandon locks, and refuseCommitTime with commit timestamps that are far
+// ahead.
 package leader

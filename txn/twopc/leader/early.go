@@ -79,7 +79,7 @@ func (u *unapplied) drop(r *request) {
 	}
 }
 
-// Propose is [Leader.ProposeFrom] for a proposal that has arrived in clear.
+// Propose is [Leader.ProposeFrom] for a proposal that has arrived in plaintext.
 func (l *Leader) Propose(now wire.Time, from wire.Addr, p *wire.Proposal) {
 	l.ProposeFrom(now, wire.Caller{Addr: from}, p, tapir.Keys{})
 }
@@ -87,7 +87,7 @@ func (l *Leader) Propose(now wire.Time, from wire.Addr, p *wire.Proposal) {
 // ProposeFrom takes a transaction that its client has sent to all replicas. It is like
 // [Leader.RequestFrom] with the command, but the client also wants an early reply. It gets none if
 // the cells are wrong, because followers drop such a proposal. Without an address, a follower has
-// sent it, and nobody gets a reply. The keys are those of the caller's ticket.
+// sent it, and nobody gets a reply. The keys come from the caller's ticket.
 func (l *Leader) ProposeFrom(now wire.Time, from wire.Caller, p *wire.Proposal, keys tapir.Keys) {
 	l.now = now
 	command := p.Command

@@ -17,8 +17,8 @@ type RollbackState struct {
 	// Awaited are the shards that must answer before this one can serve. It has waited since Began.
 	Awaited []wire.GroupID
 	Began   wire.Time
-	// Writes and Split are those of [participant.Counts]. Since is the time from which on the last
-	// rollback has removed writes, or [twopc.Never].
+	// Writes and Split are the same as in [participant.Counts]. Since is the time from which on the
+	// last rollback has removed writes, or [twopc.Never].
 	Writes, Split uint64
 	Since         txn.Timestamp
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// LatencyBuckets is the number of buckets of [Latencies]. The first one counts up to 16 us, and
-// each of the others twice as much. The last one counts everything above 2 s.
+// LatencyBuckets is the number of buckets of [Latencies]. The first bucket counts up to 16 us, and
+// each further bucket twice as much. The last one counts everything above 2 s.
 const LatencyBuckets = 19
 
 const (
@@ -52,9 +52,9 @@ type Traffic struct {
 	Repeated uint64 `json:"repeated" metric:"requests_repeated_total" help:"Commands that clients have retransmitted, because their answers were lost or late."`
 	// Waited counts requests that waited for a lock of another transaction.
 	Waited uint64 `json:"waited" metric:"requests_waited_total" help:"How often a request waited for a lock of another transaction."`
-	// Early counts early replies. The others count clients that wanted one and did not get it:
-	// because of another transaction, because too many commands were under way, and because the
-	// leader sends none.
+	// Early counts early replies. The other fields count clients that wanted an early reply and did
+	// not get it: because of another transaction, because too many commands were under way, and
+	// because the leader sends none.
 	Early          uint64 `json:"early" metric:"early_replies_total,result=sent" help:"Transactions whose clients asked for an early reply, by what became of it. With an early reply, a commit takes one round trip."`
 	EarlyConflicts uint64 `json:"early_conflicts" metric:"early_replies_total,result=conflict"`
 	EarlyBusy      uint64 `json:"early_busy" metric:"early_replies_total,result=busy"`

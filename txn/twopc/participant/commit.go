@@ -5,8 +5,8 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// Commit applies a prepared transaction that every participant has voted for. The commit time is
-// the time of the latest vote. The shard's clock follows it, so that later commits have later
+// Commit applies a prepared transaction that every participant has voted for. The commit timestamp
+// is the time of the latest vote. The shard's clock follows it, so that later commits have later
 // times.
 //
 // Without a record Commit applies nothing. The shard does not know the writes of a transaction that

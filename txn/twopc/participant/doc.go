@@ -18,7 +18,8 @@
 //     only a leader proposes;
 //   - add the type to the table decoders in command.go.
 //
-// For rights, feature levels, snapshots and backups, see "Changing the code" in ARCHITECTURE.md.
+// For permissions, feature levels, snapshots and backups, see "Changing the code" in
+// ARCHITECTURE.md.
 //
 // # Feature levels
 //

@@ -11,9 +11,9 @@ import (
 // Foresee returns the status that a transaction would get if it were applied to the present state.
 // After StatusNo, key is the key that has changed since the transaction has read it, and later
 // entries cannot change the result. Foresee returns false if there is a result already, if the
-// transaction would get no record, if it has read a later state than this one, if another one has
-// locked its keys, or if an operation fails or returns a result. It also returns false for a
-// denial, because a later leader may execute the transaction after a grant.
+// transaction would get no record, if it has read a later state than this one, if another
+// transaction has locked its keys, or if an operation fails or returns a result. It also returns
+// false for a denial, because a later leader may execute the transaction after a grant.
 func (r *Reader) Foresee(t Transaction) (status txn.Status, key []byte, ok bool) {
 	if _, known := t.known(r); known {
 		return 0, nil, false

@@ -46,5 +46,5 @@ func (u *unproven) prove(sure txn.Timestamp) {
 func (u *unproven) digest() uint64 { return uint64(u.First) + uint64(u.Latest)<<1 }
 
 // Unproven returns the time from which on the state may have commits that other shards abort after
-// a power cut here, as far as the log shows. It returns 0 if there are none.
+// a power loss here, as far as the log shows. It returns 0 if there are none.
 func (r Locks) Unproven() txn.Timestamp { return r.unproven.First }

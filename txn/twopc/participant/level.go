@@ -14,7 +14,7 @@ const (
 	// together after a loss of data.
 	rollbackLevel = feature.Rollback
 	// MergeLevel is the level from which on all members merge recorded proposals when they begin to
-	// lead. Without it there are no early decisions, because an older version could lead next.
+	// lead. Without it there is no fast path, because an older version could lead next.
 	MergeLevel = feature.Proposals
 	// operationsLevel is the level from which on shards evaluate operations.
 	operationsLevel = twopc.OperationsLevel
@@ -36,7 +36,7 @@ const (
 	// sweepLevel is the level from which on a Sweep passes over any number of locked keys.
 	sweepLevel = feature.Sums
 	// WholeLevel is the level that a shard takes only when all shards have DiskLevel on disk. From
-	// then on no power cut takes a part of a transaction that it has committed.
+	// then on no power loss takes a part of a transaction that it has committed.
 	WholeLevel = feature.Whole
 	// NewestLevel is the newest feature level that this version of the program knows.
 	NewestLevel = feature.Newest

@@ -73,7 +73,7 @@ func (s *State) raiseHorizon(to txn.Timestamp) { s.store.LoadHorizon(max(s.store
 // Ownership returns the state of the shard's slots. The caller must only read it.
 func (r *Reader) Ownership() *move.Ownership { return &r.own.Ownership }
 
-// Ownership is that of the state. It is known when the head has arrived.
+// Ownership describes which slots the state owns. It is known when the head has arrived.
 func (g *Staging) Ownership() *move.Ownership { return g.state.Ownership() }
 
 // Written returns the keys of the outgoing move that the last entry has written.

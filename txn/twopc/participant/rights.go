@@ -53,8 +53,8 @@ func (r *Reader) foreign(client txn.ClientID, credential wire.CredentialID) bool
 	return s != nil && s.credential != credential
 }
 
-// Denies reports whether the present rights forbid a transaction. It then need not wait for locks.
-// This is no answer: only the log knows the rights at the transaction's place.
+// Denies reports whether the present permissions forbid a transaction. It then need not wait for
+// locks. This is no answer: only the log knows the permissions at the transaction's place.
 func (r *Reader) Denies(t Transaction) bool {
 	_, why := r.denial(t)
 	return why != ""
@@ -89,7 +89,7 @@ func (r *Reader) denial(t Transaction) (key []byte, why string) {
 }
 
 // Refuses returns why a leader must not log a command of a client, or nil. The leader asks only if
-// the result is not [Reader.Known]. A refusal is no vote, and the rights may have changed in
+// the result is not [Reader.Known]. A refusal is no vote, and the permissions may have changed in
 // entries that are not applied. So a transaction is refused only for a revocation, which is final.
 func (r *Reader) Refuses(c Command) *txn.Refusal {
 	credential := CredentialOf(c)

@@ -21,7 +21,7 @@ type Ending struct {
 	// Prepared are the transactions that were prepared, and Committed those that had committed
 	// recently and were not rolled back, both by ID.
 	Prepared, Committed []twopc.Vote
-	// Cuts are those of the Rollback. They are empty until then.
+	// Cuts come from the Rollback. They are empty until then.
 	Cuts []txn.Timestamp
 }
 
@@ -74,9 +74,9 @@ func (r *Reader) Ending() *Ending {
 // RollbackDue reports whether the shard has lost data and has not found out yet what to roll back.
 func (r *Reader) RollbackDue() bool { return len(r.endings) > 0 && len(r.Ending().Cuts) == 0 }
 
-// EndingCommits returns the commits over several shards in the last moment before the ending. A
-// rollback goes no further back. A shard that has taken part in a move has none, and so never rolls
-// back: it lacks the earlier versions of the keys that it has loaded.
+// EndingCommits returns the commits over several shards from just before the ending. A rollback
+// goes no further back. A shard that has taken part in a move has none, and so never rolls back: it
+// lacks the earlier versions of the keys that it has loaded.
 func (r *Reader) EndingCommits() []RecentCommit {
 	if r.own.Moved() {
 		return nil
@@ -84,9 +84,9 @@ func (r *Reader) EndingCommits() []RecentCommit {
 	return slices.DeleteFunc(slices.Clone(r.recent.list), func(c RecentCommit) bool { return c.Time < r.Ending().Time-recentTime })
 }
 
-// Rollback removes everything that was committed or prepared at or after a time. The commit times
-// of a shard are the serial order of its transactions, so what remains does not depend on what is
-// removed. A removed transaction counts as one of the lost end of the log.
+// Rollback removes everything that was committed or prepared at or after a time. The commit
+// timestamps of a shard are the serial order of its transactions, so what remains does not depend
+// on what is removed. A removed transaction counts as one of the lost end of the log.
 //
 // The other prepared transactions are frozen: their coordinators may know votes that are lost.
 type Rollback struct {

@@ -214,8 +214,9 @@ func (g *Staging) Level() wire.Level { return g.head.Level }
 // Clock returns the shard's clock in the snapshot. It is known when the head has arrived.
 func (g *Staging) Clock() txn.Timestamp { return g.head.Clock }
 
-// Undated bounds the commit times that may not be the times of day of their commits, because the
-// shard's clock was ahead or the wall clocks have stepped. It is known when the head has arrived.
+// Undated bounds the commit timestamps that may not be the times of day of their commits, because
+// the shard's clock was ahead or the wall clocks have stepped. It is known when the head has
+// arrived.
 func (g *Staging) Undated() txn.Timestamp {
 	if g.head.Steps.Clock != 0 {
 		return g.head.Clock
@@ -223,10 +224,10 @@ func (g *Staging) Undated() txn.Timestamp {
 	return g.head.Undated
 }
 
-// Shift is that of [Reader.Steady]. It is known when the head has arrived.
+// Shift is the shift of [Reader.Steady]. It is known when the head has arrived.
 func (g *Staging) Shift() txn.Timestamp { return g.head.Steps.Shift }
 
-// Endings are those of the state, see [Reader.Endings].
+// Endings come from the state, see [Reader.Endings].
 func (g *Staging) Endings() []Ending { return g.head.Endings }
 
 // Complete returns an error if something is missing or wrong after the last piece. The state must

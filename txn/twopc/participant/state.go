@@ -133,12 +133,12 @@ func newReader(d Decoder, generation wire.Generation, historyBytes int64) Reader
 type Result struct {
 	Kind wire.Kind // of the command; 0 if it could not be read
 	ID   txn.ID    // of the command, see [Command]
-	// Status is that of the transaction after the command. It is 0 if the command opened a session
-	// or if Objection is set.
+	// Status is the status of the transaction after the command. It is 0 if the command opened a
+	// session or if Objection is set.
 	Status txn.Status
 	Time   txn.Timestamp // of the vote or the commit
 	Key    []byte        // on which validation or an operation failed
-	// Failure and Sums are those of [txn.TxnReply].
+	// Failure and Sums are the same as in [txn.TxnReply].
 	Failure txn.Failure
 	Sums    []int64
 	// Session is the op that opened the session. DeletesOnly means that it admits only deletes.
@@ -222,10 +222,10 @@ func (s *State) tick(proposed txn.Timestamp) txn.Timestamp {
 	return s.clock
 }
 
-// MaxAhead bounds how far the commit time from a client may be ahead of the wall clocks of the
+// MaxAhead bounds how far the commit timestamp from a client may be ahead of the wall clocks of the
 // group. The shard's clock follows that time and never goes back. An honest client sends the time
-// of the latest vote, which is a moment old. A later time can be right if the clocks of another
-// group are wrong. It is then accepted only from the other participants.
+// of the latest vote, which is only slightly old. A later time can be right if the clocks of
+// another group are wrong. It is then accepted only from the other participants.
 const MaxAhead = txn.Timestamp(wire.Second)
 
 // checkClock records whether the shard's clock is ahead of the time at which the leader proposed

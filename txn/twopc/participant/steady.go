@@ -74,8 +74,8 @@ func (r *Reader) Steady() (time, shift txn.Timestamp) {
 }
 
 // TTLStart returns the time of day from which the times to live count that the last entry has
-// committed. That is the commit time, which all participants share, unless it is no time of day by
-// the present wall clocks: it is far ahead of them, or they have stepped since the vote.
+// committed. That is the commit timestamp, which all participants share, unless it is no time of
+// day by the present wall clocks: it is far ahead of them, or they have stepped since the vote.
 func (r *Reader) TTLStart(vote, commit txn.Timestamp) txn.Timestamp {
 	if r.level >= SteadyLevel && (commit > r.proposed+MaxAhead || vote <= r.steps.Clock) {
 		return r.proposed

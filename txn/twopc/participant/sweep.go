@@ -62,7 +62,7 @@ func (r *Reader) NextExpiry() (txn.Timestamp, bool) { return r.store.NextExpiry(
 
 // Due walks the keys that one Sweep until a time looks at, and says whether they are locked.
 // Together they are within the basic limits of a transaction. From sweepLevel on, locked keys do
-// not count, so that they cannot keep the others from expiring. The keys remain valid.
+// not count, so that they cannot keep other keys from expiring. The keys remain valid.
 func (r *Reader) Due(until txn.Timestamp) iter.Seq2[[]byte, bool] {
 	return func(yield func([]byte, bool) bool) { Locks{r}.walkDue(r.store.Due(until), r.locks.Locked, yield) }
 }
