@@ -24,10 +24,11 @@ const (
 	leastShrunk    = 8 << 20
 	shrinkingShare = 16
 	// A shard is quiet if it has written less than quietBytes since the last review. Then its files
-	// may take diskPerData times its state, and emptyDisk more.
-	quietBytes  = 256 << 10
-	diskPerData = 8
-	emptyDisk   = 32 << 20
+	// may take diskPerLive times its live bytes, diskPerRest times the rest of a checkpoint, and
+	// emptyDisk more.
+	quietBytes               = 256 << 10
+	diskPerLive, diskPerRest = 8, 3
+	emptyDisk                = 20 << 20
 	// syncBytes is the least that the disk writes for a sync.
 	syncBytes = 4 << 10
 	// savedKeyBytes is about what a checkpoint adds to each key and its value.
@@ -55,6 +56,11 @@ func sizeOf(state *participant.Reader, stats journal.Stats) replicaSize {
 
 // farBelow reports whether a checkpoint of this size would be much smaller than some bytes.
 func (s replicaSize) farBelow(bytes int64) bool { return bytes > s.whole+s.whole/2+leastShrunk }
+
+// diskAtRest returns what the files of a quiet shard of this size may take.
+func (s replicaSize) diskAtRest() int64 {
+	return diskPerLive*s.live + diskPerRest*(s.whole-s.live) + emptyDisk
+}
 
 func liveBytes(state *participant.Reader) int64 {
 	s := state.Store().Stats()
@@ -98,7 +104,7 @@ func (l *leftovers) review(at time.Time, disk func() int64) (due bool) {
 	shrunk := now.farBelow(max(l.older, l.newer))
 	shrinking := now.live < before.live-before.live/shrinkingShare
 	quiet := now.written-before.written < quietBytes
-	return shrunk && !shrinking || quiet && disk() > diskPerData*now.whole+emptyDisk
+	return shrunk && !shrinking || quiet && disk() > now.diskAtRest()
 }
 
 // diskBytes returns the size of the files of a journal.

@@ -57,6 +57,13 @@ func reviewLeftovers() string {
 	return ""
 }
 
+// An empty shard keeps up to 4 MiB of old versions, and 1 MiB of history if nobody watches it.
+func TestWhatAnEmptyShardMayTake(t *testing.T) {
+	if got := (replicaSize{whole: 5 << 20}).diskAtRest(); got != 35<<20 {
+		t.Errorf("%d MiB, and the manual says 35", got>>20)
+	}
+}
+
 func TestEarlyCheckpointsWaitForBackups(t *testing.T) {
 	if wrong := awaitBackups(t); wrong != "" {
 		t.Error(wrong)
