@@ -45,6 +45,8 @@ type Request struct {
 	// waitsAgain means that the leader has ended a wait for a lock. The next copy will probably
 	// wait again, so only the one after it is answered.
 	waitsAgain bool
+	// missedSince is when the first copy has failed after the leader's last word about it, or 0.
+	missedSince wire.Time
 	// excused means that a copy of a held request has timed out.
 	excused bool
 	// awaitsDisks means that the leader has the request, and the answer waits for disks.

@@ -138,6 +138,7 @@ func (s *Sender) add(now wire.Time, r *Request) {
 	}
 	r.Group.requests = append(r.Group.requests, r)
 	r.timer, r.begun, r.stopwatch = noTimer, now, stopwatch{running: true, all: &s.congestion}
+	r.missedSince = 0
 	s.Stats.Sent++
 }
 

@@ -1,6 +1,10 @@
 package route
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"cmp"
+
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // A group stalls when a request has missed its time, or has found no leader that serves. The stall
 // ends with the leader's next word about any request of the same class. So a leader that is busy
@@ -33,11 +37,13 @@ func (r *Request) missed(now wire.Time) {
 		s.lasts, s.since = true, now
 	}
 	s.cause, s.failedAt = r.Cause, now
+	r.missedSince = cmp.Or(r.missedSince, now)
 }
 
 // reached records that a leader that serves has said something about a request.
 func (r *Request) reached(now wire.Time) {
 	r.progress().stall.lasts = false
+	r.missedSince = 0
 	r.Group.servedAt = now
 }
 
@@ -45,8 +51,19 @@ func (r *Request) reached(now wire.Time) {
 // come if the group had served the request at the start of the stall.
 func (s *Sender) Stalls(r *Request) (usual wire.Time, stalls bool) {
 	stall := &r.progress().stall
-	takes := max(s.expected(r), s.usual(&r.progress().latency)) // a held one may have no sample yet
-	return max(stall.since, r.begun).Add(takes + r.Wait + r.carryTime()), stall.lasts
+	return max(stall.since, r.begun).Add(s.takes(r)), stall.lasts
+}
+
+// Unheard is [Sender.Stalls] for one request alone. A leader whose log does not advance says
+// nothing about the commands in that log, while it still answers other requests.
+func (s *Sender) Unheard(r *Request) (usual wire.Time, unheard bool) {
+	return r.missedSince.Add(s.takes(r)), r.missedSince != 0
+}
+
+// takes returns the usual time for the answer to a request.
+func (s *Sender) takes(r *Request) wire.Duration {
+	latency := max(s.expected(r), s.usual(&r.progress().latency)) // a held one may have no sample yet
+	return latency + r.Wait + r.carryTime()
 }
 
 // StalledCommands reports whether the commands to a group have stalled for patience and their

@@ -16,7 +16,7 @@ import (
 
 const (
 	// calmFactor is how much more time a participant gets while nobody waits for the locks, or
-	// while its leader says that it waits for disks.
+	// while its leader answers other requests, waits for disks or is overloaded.
 	calmFactor = 4
 	// maxStrikes bounds how often the time for a group doubles.
 	maxStrikes = 3
@@ -121,6 +121,7 @@ func (p *participant) lateAt(now wire.Time, c *Coordinator) (wire.Time, *request
 	}
 	usual, stalls := c.sender.Stalls(&req.Request)
 	awaitsDisks := p.provisional || req.Cause.Reason == txn.ReasonWaited
+	refuses := req.Cause.Reason == txn.ReasonOverloaded
 	switch {
 	case stalls && l.unanswered > 0: // another transaction has waited long enough
 		return now, req
@@ -128,8 +129,13 @@ func (p *participant) lateAt(now wire.Time, c *Coordinator) (wire.Time, *request
 		return usual.Add(l.patience()), req
 	case stalls:
 		return usual.Add(calmFactor * l.patience()), req
-	case awaitsDisks && t.hurried && t.canWithdraw(): // the disks may hang
+	case !t.hurried || !t.canWithdraw():
+		return 0, nil
+	case awaitsDisks || refuses: // the disks may hang, and then the log fills
 		return req.Begun().Add(calmFactor*l.patience() + c.Congestion()), req
+	}
+	if usual, unheard := c.sender.Unheard(&req.Request); unheard {
+		return usual.Add(calmFactor*l.patience() + c.Congestion()), req
 	}
 	return 0, nil
 }

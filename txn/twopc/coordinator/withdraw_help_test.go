@@ -65,6 +65,7 @@ type storyShard struct {
 	log    []storyEntry
 	onDisk int // entries
 	hangs  bool
+	full   bool // the log accepts nothing
 	locked bool // by the transaction, at the last look
 }
 
@@ -240,7 +241,11 @@ func (s *story) iterate(g int) bool {
 		s.send(g, int(m.To.Group), m.Kind, m.Body)
 	}
 	shard.Confirmed(r.Confirm.Number)
-	if len(r.Propose) > 0 {
+	if shard.full {
+		for _, command := range r.Propose {
+			shard.NotProposed(command)
+		}
+	} else if len(r.Propose) > 0 {
 		shard.append(s.now, r.Propose)
 	}
 	return len(r.Propose) > 0 || r.Confirm.Reads > 0
@@ -306,7 +311,7 @@ func (s *story) want(ok bool, otherwise string) {
 // ends lets all messages arrive. The caller must get a result, and all shards must agree with it.
 func (s *story) ends(want Result) {
 	for _, shard := range s.shards {
-		shard.hangs = false
+		shard.hangs, shard.full = false, false
 	}
 	s.delay(nil)
 	s.pass(3 * wire.Second)

@@ -299,6 +299,30 @@ var promptWithdrawals = []withdrawScenario{
 		s.want(!s.locks(shardA), "the key stays locked")
 		s.ends(ResultConflict)
 	}},
+	{"or if a log is full", "full-log-is-awaited", func(s *story) {
+		s.shards[shardB].full = true
+		s.begin(shardA, shardB)
+		s.await(shardA)
+		s.pass(soon)
+		s.want(s.locks(shardA), "a short overload counts as an outage")
+		s.pass(4 * soon)
+		s.want(!s.locks(shardA), "the key stays locked")
+		s.ends(ResultConflict)
+	}},
+	{"or if a shard answers only other requests", "other-answers-excuse", func(s *story) {
+		s.delay(func(m message) bool {
+			return m.to == shardB && m.kind == wire.KindPrepare || withoutInquiries(m)
+		})
+		s.begin(shardA, shardB)
+		s.await(shardA)
+		for i := range 80 {
+			s.pass(10 * wire.Millisecond)
+			s.write(owner, "other", shardB)
+			s.want(i != 20 || s.locks(shardA), "a short delay counts as an outage")
+		}
+		s.want(!s.locks(shardA), "the key stays locked")
+		s.ends(ResultConflict)
+	}},
 	{"recovery binds nothing before it has seen all votes", "binds-before-all-votes", func(s *story) {
 		s.delay(down(shardB))
 		s.begin(shardA, shardB, shardC)
