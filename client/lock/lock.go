@@ -33,9 +33,9 @@ func (l *Lock) Token() client.Stamp { return l.token }
 // is not any more. If Guard fails, the commit fails with the same error. Guard reads one key, which
 // waiters never write, and renewals only once a day.
 //
-// If the transaction also has keys in another shard, and that shard is down, the lock cannot pass
-// to the next owner until the shard is back: the transaction may still commit. To avoid that, give
-// the lock the hash tag of the data.
+// If the transaction also has keys in a shard that is down, its client withdraws it. If the client
+// cannot, for example because it has died, the lock does not pass on until that shard is back: the
+// transaction may still commit. To avoid that, give the lock the hash tag of the data.
 func (l *Lock) Guard(ctx context.Context, tx *client.Txn) error {
 	if l.place.held.Err() != nil {
 		return link.Txn(tx).Fail(ErrLost)

@@ -30,8 +30,8 @@ type scene struct {
 	at  keys
 }
 
-func play(t *testing.T, patience time.Duration, story func(*scene)) string {
-	s := &scene{Cluster: anodetest.Start(t, anodetest.Nodes(1)), t: t}
+func play(t *testing.T, patience time.Duration, story func(*scene), opts ...anodetest.Option) string {
+	s := &scene{Cluster: anodetest.Start(t, append(opts, anodetest.Nodes(1))...), t: t}
 	s.db, s.at = s.Open(t), must(keysOf("l"))
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()

@@ -21,5 +21,5 @@ func TestMutants(t *testing.T) {
 }
 
 func TestMutantsOfABlockedLock(t *testing.T) {
-	mutant.Catch(t, "passing-error-ends-wait", "a story of lock", func() string { return play(t, time.Minute, behindADeadShard) })
+	mutant.Catch(t, "passing-error-ends-wait", "a story of lock", func() string { return play(t, time.Minute, behindADeadShard, withoutWithdrawals) })
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/base/env"
 	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/shard/local"
 )
 
 // hook is an observer that shows each operation that has ended to a function.
@@ -292,10 +294,14 @@ func (s *scene) left() time.Duration {
 
 func TestSlowALockWaitsForAGuardedTransaction(t *testing.T) {
 	t.Parallel()
-	if wrong := play(t, time.Minute, behindADeadShard); wrong != "" {
+	if wrong := play(t, time.Minute, behindADeadShard, withoutWithdrawals); wrong != "" {
 		t.Error(wrong)
 	}
 }
+
+// withoutWithdrawals makes a transaction keep its locks through an outage, as one does whose client
+// has died.
+func withoutWithdrawals(c *local.Config) { c.FeatureLevel = feature.Withdraw - 1 }
 
 func behindADeadShard(s *scene) {
 	l := s.acquire(time.Hour)
