@@ -15,5 +15,4 @@ func TestDeadShardMutants(t *testing.T) {
 			mutant.Catch(t, name, "a scenario of client", func() string { return playPayments(t, s.play) })
 		}
 	}
-	mutant.Catch(t, "far-client-seems-dead", "a scenario of client", func() string { return starvesFarClient(t) })
 }

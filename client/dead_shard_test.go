@@ -184,9 +184,9 @@ var paymentScenarios = []struct {
 		for i := range calls {
 			ctx := p.in(500 * time.Millisecond)
 			go func() {
-				err := p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
-					return errors.Join(tx.Add(ctx, p.at(1, i), -1), tx.Add(ctx, p.at(deadShard, i), 1))
-				}, client.Attempts(1)) // a withdrawal costs no attempt
+				// No Update retries this transaction, and its read rules out a resend after a conflict.
+				tx := p.db.Begin()
+				err := cmp.Or(second(tx.GetAll(ctx, p.at(1, i))), tx.Add(ctx, p.at(1, i), -1), tx.Add(ctx, p.at(deadShard, i), 1), tx.Commit(ctx))
 				if !failedAt(err, client.ErrUnavailable, deadShard) || ctx.Err() == nil {
 					failures <- fmt.Errorf("payment %d: %v", i, err)
 					return

@@ -445,6 +445,17 @@ var promptWithdrawals = []withdrawScenario{
 		s.want(!slices.ContainsFunc(s.sent, func(m message) bool { return m.kind == wire.KindRead }), "it sends a probe")
 		s.ends(ResultCommitted)
 	}},
+	{"a client whose votes are far away shows that it lives", "far-client-seems-dead", func(s *story) {
+		s.heat(shardB)
+		s.delay(func(m message) bool { return m.to == owner })
+		s.begin(shardA, shardB)
+		s.pass(soon) // retransmissions become rare
+		for range 3 {
+			s.sent = nil
+			s.pass(remindEvery + 5*wire.Millisecond)
+			s.want(slices.ContainsFunc(s.sent, func(m message) bool { return m.to == shardA && m.kind == wire.KindPrepare }), "it is silent")
+		}
+	}},
 	{"a wait for a lock at a live shard is not late", "waiting-prepare-unexplained", func(s *story) {
 		s.delay(func(m message) bool { return m.from == outsider && m.kind == wire.KindCommit || withoutInquiries(m) })
 		s.write(outsider, "k", shardB, shardC)
