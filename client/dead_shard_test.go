@@ -184,7 +184,7 @@ var paymentScenarios = []struct {
 		for i := range calls {
 			ctx := p.in(500 * time.Millisecond)
 			go func() {
-				// No Update retries this transaction, and its read rules out a resend after a conflict.
+				// No Update retries this, and its read rules out a resend after a conflict.
 				tx := p.db.Begin()
 				err := cmp.Or(second(tx.GetAll(ctx, p.at(1, i))), tx.Add(ctx, p.at(1, i), -1), tx.Add(ctx, p.at(deadShard, i), 1), tx.Commit(ctx))
 				if !failedAt(err, client.ErrUnavailable, deadShard) || ctx.Err() == nil {
