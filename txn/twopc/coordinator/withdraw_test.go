@@ -480,7 +480,8 @@ var promptWithdrawals = []withdrawScenario{
 			s.begin(shardA, shardB)
 			s.await(shardA)
 			s.pass(600 * wire.Millisecond)
-			if s.delay(nil); s.done[s.caller].Result == ResultCommitted {
+			s.delay(nil)
+			if s.done[s.caller].Result == ResultCommitted {
 				return
 			}
 			s.aborted = ""
