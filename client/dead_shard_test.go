@@ -252,10 +252,14 @@ func starvesFarClient(t *testing.T) (wrong string) {
 		far := p.openOn(socket)
 		p.db, p.fee = p.open(), p.keyAt(0, "fee")
 		p.payFees(byAdding)
-		for i := range 5 {
+		// The first payment learns that the key is hot, and locks it meanwhile. The near client then
+		// takes turns for a time, and a payment could lose to one.
+		p.must(byAdding(p.in(8*time.Second), far, p.at(1, 0), p.fee))
+		time.Sleep(2 * time.Second)
+		for i := range 4 {
 			began := time.Now()
-			err := byAdding(p.in(8*time.Second), far, p.at(1, i), p.fee)
-			if took := time.Since(began); err != nil || i > 0 && took > 4*farTrip {
+			err := byAdding(p.in(8*time.Second), far, p.at(1, 1+i), p.fee)
+			if took := time.Since(began); err != nil || took > 4*farTrip {
 				wrong = fmt.Sprintf("payment %d takes %v: %v", i, took, err)
 				return
 			}

@@ -13,3 +13,7 @@ func TestMutantComplaints(t *testing.T) {
 		mutant.Catch(t, name, "a silent leader", complaints)
 	}
 }
+
+func TestMutantCopy(t *testing.T) {
+	mutant.Catch(t, "copy-follows-search", "a silent leader", wrongCopy)
+}

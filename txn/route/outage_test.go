@@ -32,3 +32,24 @@ func TestOutageTakesLittleWork(t *testing.T) {
 		t.Error(wrong)
 	}
 }
+
+// wrongCopy asks for a copy of a request after each retransmission to a silent group.
+func wrongCopy() (wrong string) {
+	s, r, sent := newSender(1)
+	for range 6 {
+		now, _ := s.NextDeadline()
+		s.Tick(now)
+		s.Copy(r)
+		if to := (*sent)[len(*sent)-1].To.Replica; to != 0 {
+			return fmt.Sprint("the copy goes to replica ", to)
+		}
+	}
+	return ""
+}
+
+// The leader of a far client seems silent, and must still get its signs of life.
+func TestACopyGoesToTheLeader(t *testing.T) {
+	if wrong := wrongCopy(); wrong != "" {
+		t.Error(wrong)
+	}
+}

@@ -9,11 +9,11 @@ func (s *Sender) Tell(r *Request, kind wire.Kind, body []byte) {
 	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, r.sentTo}, Kind: kind, Proof: s.proofFor(r.Group, r.sentTo), Body: body, View: r.Group.complaint()})
 }
 
-// Copy sends a further copy of a request to the replica that has received the last one. The time
-// of the next retransmission stays.
+// Copy sends a further copy of a request to the leader, also while retransmissions try the other
+// replicas. The time of the next retransmission stays.
 func (s *Sender) Copy(r *Request) {
 	r.outstanding++
-	s.Tell(r, r.Kind, r.Body)
+	s.TellLeader(r.Group, r.Kind, r.Body)
 }
 
 // TellLeader sends a message once, to the leader of a group. One that is suspected gets it, too,
