@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -149,16 +150,27 @@ func TestSlowTransactionsDelayOnlyTheExpiryOfTheirKeys(t *testing.T) {
 	})
 }
 
-// wrongTurnLength lets the first read in a turn take longer than the turn lasts.
+// wrongTurnLength lets the first read in a turn take longer than the turn lasts. The shard answers
+// other reads meanwhile, because an outage would end the turn. The third retransmission gets through,
+// after 105 to 175 ms.
 func wrongTurnLength(t *testing.T) (wrong string) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 2)
-		db, rival, key, runs := f.open(), f.open(), f.keyAt(0, "a"), 0
+		db, rival, key, runs := f.open(), f.open(), f.keyAt(0, "account"), 0
 		free := func() bool { return rival.Put(within(t, 20*time.Millisecond), key, nil) == nil }
+		var reader sync.WaitGroup
+		defer reader.Wait()
 		_ = db.Update(t.Context(), func(ctx context.Context, tx *client.Txn) error {
-			until := time.Now().Add(time.Duration(runs/2) * 130 * time.Millisecond)
+			until := time.Now().Add(time.Duration(runs/2) * 90 * time.Millisecond)
 			f.on(0, func(g *fakeGroup) {
-				g.mute = func(k wire.Kind) bool { return k == wire.KindReadReply && time.Now().Before(until) }
+				g.drop = func(fr wire.Frame) bool {
+					return fr.Kind == wire.KindRead && bytes.Contains(fr.Body, []byte(key)) && time.Now().Before(until)
+				}
+			})
+			reader.Go(func() {
+				for ; time.Now().Before(until.Add(100 * time.Millisecond)); time.Sleep(10 * time.Millisecond) {
+					_, _ = db.Get(t.Context(), f.keyAt(0, "other")) // it does not exist
+				}
 			})
 			err := readAndWrite(ctx, tx, key, f.keyAt(1, "b"))
 			if runs++; free() != (runs < 3) {
