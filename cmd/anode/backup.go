@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"syscall"
@@ -336,9 +337,13 @@ func (r *backupRun) tellNode(last time.Time) {
 	if founding, _ := backup.Founding(r.node); founding == 0 { // an emptied data directory has to stay so
 		return
 	}
-	err := backupage.Write(r.node.DataDir, r.mode, last)
+	directory, err := filepath.Abs(r.into)
+	if err == nil {
+		err = backupage.Write(r.node.DataDir, r.mode, directory, last)
+	}
 	if err != nil && !r.untold {
-		fmt.Fprintln(r.cmd.ErrOrStderr(), "warning: the node cannot report the age of this backup:", err)
+		fmt.Fprintf(r.cmd.ErrOrStderr(), "warning: the node cannot report the age of this backup, or keep deleted data for it: %v\n"+
+			"Hint: run the backup as root or as the user of the node\n", err)
 	}
 	r.told, r.untold = last, err != nil
 }

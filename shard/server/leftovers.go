@@ -123,13 +123,14 @@ func backupLacks(dataDir, journalDir string, checkpoint time.Time) bool {
 	if checkpoint.IsZero() {
 		return false
 	}
-	backups := backupage.Read(dataDir)
+	backups := backupage.Slowest(dataDir)
 	for _, last := range backups {
 		if last.Before(checkpoint.Add(backupSkew)) {
 			return true
 		}
 	}
-	return len(backups) == 0 && journal.Followed(journalDir) // the first one has not reported yet
+	_, reported := backups[backupage.Follow]
+	return !reported && journal.Followed(journalDir) // it has not reported yet, or cannot
 }
 
 // prepareEarly reports whether a replica needs an early checkpoint now, and prepares its journal.

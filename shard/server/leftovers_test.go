@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -87,13 +88,20 @@ func awaitBackups(t *testing.T) string {
 	} {
 		dir := t.TempDir()
 		for mode, last := range c.backups {
-			if err := backupage.Write(dir, mode, last); err != nil {
+			if err := backupage.Write(dir, mode, "/backup", last); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if backupLacks(dir, dir, c.checkpoint) != c.lacks {
 			return fmt.Sprintf("wrong for %+v", c)
 		}
+	}
+	dir := t.TempDir()
+	if err := errors.Join(backupage.Write(dir, backupage.Once, "/daily", before), backupage.Write(dir, backupage.Once, "/hourly", after)); err != nil {
+		t.Fatal(err)
+	}
+	if !backupLacks(dir, dir, checkpoint) {
+		return "an hourly backup hides a daily one"
 	}
 	return ""
 }

@@ -3,6 +3,7 @@
 package backupage
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,17 +23,32 @@ const (
 
 func (m Mode) path(dataDir string) string { return filepath.Join(dataDir, "backup-"+string(m)) }
 
-// Write stores the last time that can be restored. The zero time stands for none: then the age
-// keeps growing, or counts from now.
-func Write(dataDir string, m Mode, last time.Time) error {
+// The ages at which a backup counts as stopped. They are those of the alert AnodeBackupStopped.
+const (
+	followLimit = 15 * time.Minute
+	onceLimit   = 26 * time.Hour
+)
+
+// Write stores the last time that a backup directory can restore. The zero time stands for none:
+// then the age keeps growing, or counts from now.
+func Write(dataDir string, m Mode, directory string, last time.Time) error {
+	return cmp.Or(writeDestination(dataDir, m, directory, last), writeMode(dataDir, m, last))
+}
+
+func writeMode(dataDir string, m Mode, last time.Time) error {
 	if _, known := read(dataDir, m); known && last.IsZero() {
 		return nil
 	}
-	if now := time.Now(); last.IsZero() || last.After(now) {
-		last = now
-	}
 	file := fsync.File{Path: m.path(dataDir), Shared: true} // the backup may run as root
-	return file.Replace([]byte(last.UTC().Format(time.RFC3339) + "\n"))
+	return file.Replace([]byte(orNow(last).UTC().Format(time.RFC3339) + "\n"))
+}
+
+// orNow replaces the zero time, and a time in the future.
+func orNow(last time.Time) time.Time {
+	if now := time.Now(); last.IsZero() || last.After(now) {
+		return now
+	}
+	return last
 }
 
 // Times has the last time that can be restored, for each mode in which a backup has run.
@@ -45,12 +61,12 @@ const (
 	Stopped = "stopped"
 )
 
-// State returns the state. The limits are those of the alert AnodeBackupStopped.
+// State returns the state.
 func (t Times) State() string {
 	switch {
 	case len(t) == 0:
 		return None
-	case time.Since(t[Follow]).Abs() < 15*time.Minute, time.Since(t[Once]).Abs() < 26*time.Hour:
+	case time.Since(t[Follow]).Abs() < followLimit, time.Since(t[Once]).Abs() < onceLimit:
 		return Recent
 	}
 	return Stopped
