@@ -151,8 +151,8 @@ func TestSlowTransactionsDelayOnlyTheExpiryOfTheirKeys(t *testing.T) {
 }
 
 // wrongTurnLength lets the first read in a turn take longer than the turn lasts. The shard answers
-// other reads meanwhile, because an outage would end the turn. The third retransmission gets through,
-// after 105 to 175 ms.
+// other reads meanwhile, because an outage would end the turn. The third retransmission gets
+// through, after 105 to 175 ms.
 func wrongTurnLength(t *testing.T) (wrong string) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 2)
