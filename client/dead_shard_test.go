@@ -252,8 +252,8 @@ func starvesFarClient(t *testing.T) (wrong string) {
 		far := p.openOn(socket)
 		p.db, p.fee = p.open(), p.keyAt(0, "fee")
 		p.payFees(byAdding)
-		// The first payment learns that the key is hot, and locks it meanwhile. The near client then
-		// takes turns for a time, and a payment could lose to one.
+		// The first payment learns that the key is hot, and locks it meanwhile. The near client
+		// then takes turns for a time, and a payment could lose to one.
 		p.must(byAdding(p.in(8*time.Second), far, p.at(1, 0), p.fee))
 		time.Sleep(2 * time.Second)
 		for i := range 4 {
