@@ -12,9 +12,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // conditionKeys are the keys of random programs, and what they hold. "" means that one is absent.
@@ -64,7 +63,7 @@ func firstFailureIsNamed(t *testing.T) (wrong string) {
 	for _, c := range []struct {
 		shards int
 		level  wire.Level
-	}{{1, participant.NewestLevel}, {4, participant.NewestLevel}, {4, twopc.OperationsLevel - 1}} {
+	}{{1, feature.Newest}, {4, feature.Newest}, {4, feature.Operations - 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			db, ctx := newFakeAt(t, c.shards, c.level).open(), within(t, patience)
 			for _, k := range conditionKeys {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -105,7 +106,7 @@ func (d *distant) start(addrs [][]wire.Addr, g wire.GroupID, self wire.ReplicaID
 	core, err := paxos.New(paxos.Config{
 		Cluster: 77, Group: g, Self: self, Replicas: n, Timing: paxos.DefaultTiming(), Limits: paxos.DefaultLimits(), Journal: true,
 		AwaitSync: d.disks != nil, HoldsReplies: true,
-		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: cmp.Or(d.levels[g], participant.NewestLevel)},
+		Levels: paxos.Levels{Known: feature.Newest, Allowed: cmp.Or(d.levels[g], feature.Newest)},
 		Rand:   rand.New(rand.NewSource(int64(self))),
 	}, promise, clock())
 	d.must(err)

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 func expiryOf(t *testing.T, db *client.Client, key string) time.Time {
@@ -124,7 +124,7 @@ func TestATimeToLiveMustBePositive(t *testing.T) {
 }
 
 func TestExpiryDuringAnUpgrade(t *testing.T) {
-	f := newFakeAt(t, 1, twopc.ExpiryLevel-1)
+	f := newFakeAt(t, 1, feature.Expiry-1)
 	db, ctx := f.open(), within(t, patience)
 	if err := db.Put(ctx, "k", nil, client.WithTTL(time.Hour)); !errors.Is(err, client.ErrUnsupported) {
 		t.Errorf("before the upgrade: %v", err)
@@ -132,16 +132,16 @@ func TestExpiryDuringAnUpgrade(t *testing.T) {
 	if _, err := db.Get(ctx, "k"); !errors.Is(err, client.ErrNotFound) {
 		t.Errorf("the refused key: %v", err)
 	}
-	f.on(0, func(g *fakeGroup) { g.SetLevel(twopc.ExpiryLevel) })
+	f.on(0, func(g *fakeGroup) { g.SetLevel(feature.Expiry) })
 	must(t, db.Put(ctx, "k", nil, client.WithTTL(time.Hour)))
 }
 
 func TestExpiryInANewCluster(t *testing.T) {
-	f, asked := newFakeAt(t, 1, twopc.FirstLevel), 0
+	f, asked := newFakeAt(t, 1, feature.First), 0
 	f.on(0, func(g *fakeGroup) {
 		g.watch = func(wire.Frame) {
 			if asked++; asked == 4 {
-				g.SetLevel(twopc.ExpiryLevel)
+				g.SetLevel(feature.Expiry)
 			}
 		}
 	})
@@ -154,7 +154,7 @@ func TestExpiryInANewCluster(t *testing.T) {
 
 // Below the feature level, the client reads the key and adds.
 func TestAnAdditionGivesANewKeyItsExpiry(t *testing.T) {
-	for _, level := range []wire.Level{twopc.CounterExpiryLevel - 1, twopc.CounterExpiryLevel} {
+	for _, level := range []wire.Level{feature.Whole - 1, feature.Whole} {
 		db, ctx := newFakeAt(t, 2, level).open(), within(t, patience)
 		first, later := time.Now().Add(time.Hour), client.WithTTL(9*time.Hour)
 		must(t, second(db.AddExpiring(ctx, "alone", 1, client.ExpiresAt(first))))
@@ -162,7 +162,7 @@ func TestAnAdditionGivesANewKeyItsExpiry(t *testing.T) {
 		if sum, err := db.AddExpiring(ctx, "alone", 2, later); sum != 3 || err != nil {
 			t.Errorf("the sum is %d: %v", sum, err)
 		}
-		if n := db.Stats().Operations - before; n != 1 && level == twopc.CounterExpiryLevel {
+		if n := db.Stats().Operations - before; n != 1 && level == feature.Whole {
 			t.Errorf("an addition takes %d operations", n)
 		}
 		must(t, errors.Join(db.Put(ctx, "permanent", []byte("1")), db.Put(ctx, "deleted", nil, later)))

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/test/launch"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -78,7 +79,7 @@ const discoveryAddr = "10.0.0.1:7000"
 
 // newFake starts a cluster that runs until the test ends.
 func newFake(t testing.TB, groups int) *fake {
-	return newFakeAt(t, groups, participant.NewestLevel)
+	return newFakeAt(t, groups, feature.Newest)
 }
 
 // newFakeAt is newFake for a cluster with an older feature level.

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 func TestALargeValueNamesItsLevel(t *testing.T) {
-	err := newFakeAt(t, 1, twopc.LargeLevel-1).open().Put(within(t, time.Minute), "k", make([]byte, txn.BasicValueBytes+1))
+	err := newFakeAt(t, 1, feature.Large-1).open().Put(within(t, time.Minute), "k", make([]byte, txn.BasicValueBytes+1))
 	if _, ok := errors.AsType[*txn.LimitError](err); !ok || !errors.Is(err, client.ErrTooLarge) || !strings.Contains(err.Error(), "level 11") {
 		t.Error(err)
 	}

@@ -14,15 +14,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // eachLevel runs a test against shards that evaluate operations and against older ones, for which
 // the client evaluates them.
 func eachLevel(t *testing.T, test func(t *testing.T, f *fake)) {
-	for _, level := range []wire.Level{participant.NewestLevel, twopc.OperationsLevel - 1} {
+	for _, level := range []wire.Level{feature.Newest, feature.Operations - 1} {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) { test(t, newFakeAt(t, 3, level)) })
 	}
 }

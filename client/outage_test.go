@@ -14,10 +14,10 @@ import (
 	"github.com/anodekv/anode/client/lock"
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // What a public call needs.
@@ -197,12 +197,12 @@ func TestCallsInTheOutageOfAShard(t *testing.T) {
 func TestCallsWaitForTheLevelOfANewShard(t *testing.T) {
 	for _, c := range publicCalls() {
 		runInBubble(t, c.name, func(t *testing.T) {
-			f := newFakeAt(t, 1, twopc.FirstLevel)
+			f := newFakeAt(t, 1, feature.First)
 			db := f.open()
 			time.Sleep(time.Millisecond)
 			var err error
 			if c.newLevel {
-				err = c.waitsFor(t, db, 0, 3*time.Second, func() { f.on(0, func(g *fakeGroup) { g.SetLevel(participant.NewestLevel) }) })
+				err = c.waitsFor(t, db, 0, 3*time.Second, func() { f.on(0, func(g *fakeGroup) { g.SetLevel(feature.Newest) }) })
 			} else {
 				err = c.do(within(t, patience), db, tagOf(db, 0))
 			}

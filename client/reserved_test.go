@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 const reservedKey = "\x00e\x00\x03tagrest"
@@ -35,7 +35,7 @@ func TestReservedKeysOnRequest(t *testing.T) {
 }
 
 func TestReservedKeysNeedTheirLevel(t *testing.T) {
-	c := newFakeAt(t, 1, twopc.ExpiryLevel-1).openWithReservedKeys()
+	c := newFakeAt(t, 1, feature.Expiry-1).openWithReservedKeys()
 	if err := c.Put(within(t, patience), reservedKey, nil); !errors.Is(err, client.ErrUnsupported) {
 		t.Error(err)
 	}

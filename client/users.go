@@ -55,7 +55,7 @@ func (c linkedClient) Set(ctx context.Context, g wire.GroupID, records []rights.
 
 // call makes a call for users. A shard that refuses it may be new, and about to know them.
 func (c linkedClient) call(ctx context.Context, op string, u *conn.UsersCall) error {
-	mayBeNew := c.conn.Level(u.Group) <= coordinator.FirstLevel
+	mayBeNew := c.conn.Level(u.Group) <= feature.First
 	refusal := c.callOnce(ctx, op, u)
 	if !hasKind(refusal, ErrUnsupported) || !mayBeNew {
 		return refusal

@@ -13,10 +13,8 @@ import (
 // on it. If the last entry is lost, the next heartbeat is acknowledged, or the overdue entries are.
 // An entry that is sent again never has the flag, and a follower answers every entry that it holds
 // already.
-
-// silentLevel is the feature level from which on all members know [wire.FlagSilent]. Earlier
-// versions reject a frame with it.
-const silentLevel = feature.Parts
+//
+// Below [feature.Parts] a member may reject a frame with the flag.
 
 // markBurst sets the flag in new entries that another one follows closely.
 //
@@ -24,7 +22,7 @@ const silentLevel = feature.Parts
 // on its way. Large entries travel by TCP, and small ones overtake them, so neither waits for the
 // other.
 func (c *Core) markBurst(burst []Envelope) {
-	if c.level.applied < silentLevel {
+	if c.level.applied < feature.Parts {
 		return
 	}
 	most := max(2, c.cfg.Limits.Window/4)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -13,7 +14,7 @@ import (
 type burstStory struct {
 	sizes  []int
 	window int
-	below  bool // the group is below silentLevel
+	below  bool // the group is below feature.Parts
 	// order has the entries that arrive, numbered from 1. Without it all do, in order.
 	order []int
 	// marks has an s for each silent entry. acks are the acknowledged entries.
@@ -42,8 +43,8 @@ func (s burstStory) run(t *testing.T, offloaded bool) string {
 	}
 	g := quietGroup(t, 3, limits)
 	leader, follower := g.hosts[0], g.hosts[1]
-	if leader.core.SetLevel(silentLevel); s.below {
-		leader.core.SetLevel(silentLevel - 1)
+	if leader.core.SetLevel(feature.Parts); s.below {
+		leader.core.SetLevel(feature.Parts - 1)
 	}
 	if offloaded {
 		follower.offload.willing = func() bool { return true }

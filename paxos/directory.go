@@ -3,17 +3,12 @@ package paxos
 import (
 	"fmt"
 	"slices"
-
-	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 // Guest stands for a replica number between replicas that share no configuration: learners, and
 // members of different configurations. They know each other by the names of their nodes, see
 // [Message.From] and [Envelope.Node].
 const Guest ReplicaID = 0xFFFD
-
-// membersLevel is the feature level from which on the members of a group can change.
-const membersLevel = feature.Members
 
 // Directory is what the node of a replica knows about the group. Logs decide, and the directory
 // only reports: it may be behind the replica, or ahead of it. The core does not modify the lists,

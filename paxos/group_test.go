@@ -7,6 +7,7 @@ import (
 	"math/rand"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -121,7 +122,7 @@ func (g *group) start(h *host) {
 	}
 	cfg.Journal, cfg.AwaitSync, cfg.Saved = g.durability != inMemory, g.durability == journalOnDisk || h.awaitsSync, h.saved
 	if g.named {
-		cfg.Name, cfg.Levels = h.name(), Levels{membersLevel, membersLevel}
+		cfg.Name, cfg.Levels = h.name(), Levels{feature.Members, feature.Members}
 		past, d := h.facts.told()
 		cfg.Past, cfg.Directory = past, &d
 	}
@@ -252,7 +253,7 @@ func (g *group) carryOut(h *host) {
 	for {
 		h.core.SetWall(h.clock(g.now), h.wall(g.now))
 		if g.named {
-			h.core.SetLevel(membersLevel)
+			h.core.SetLevel(feature.Members)
 		}
 		base, kept := h.core.log.base, h.core.log.kept
 		r := h.core.Ready()

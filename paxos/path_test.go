@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -59,7 +60,7 @@ func TestOnlyCommandsThatNeedPiecesShareATrain(t *testing.T) {
 	for _, s := range []struct {
 		level      wire.Level
 		size, want int
-	}{{piecesLevel, 1000, 1}, {piecesLevel, 3000, 5}, {piecesLevel - 1, 3000, 1}} {
+	}{{feature.Parts, 1000, 1}, {feature.Parts, 3000, 5}, {feature.Parts - 1, 3000, 1}} {
 		c.level.applied = s.level
 		commands := make([][]byte, 20)
 		for i := range commands {

@@ -3,6 +3,7 @@ package paxos
 import (
 	"errors"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -28,10 +29,9 @@ const (
 	// largeBatchBytes bounds an entry with several large commands. A follower receives it in one
 	// piece, and it stays in the processor's cache from one copy to the next.
 	largeBatchBytes = 128<<10 - wire.HeaderSize
-	// trainBatchBytes bounds an entry that travels in pieces. From piecesLevel on, all members take
-	// pieces. No command of up to packetBytes needs them on a network with the usual MTU.
+	// trainBatchBytes bounds an entry that travels in pieces. From feature.Parts on, all members
+	// take pieces. No command of up to packetBytes needs them on a network with the usual MTU.
 	trainBatchBytes = instantBytes - wire.MaxEncryptionBytes
-	piecesLevel     = silentLevel
 	packetBytes     = 1400 - wire.HeaderSize
 )
 
@@ -97,7 +97,7 @@ func (c *Core) cut(commands [][]byte) (n, size int) {
 	limit := c.batchBytes()
 	if len(commands[0]) > max(limit, instantBytes) {
 		limit = max(limit, largeBatchBytes)
-	} else if len(commands[0]) > max(limit, packetBytes) && c.level.applied >= piecesLevel {
+	} else if len(commands[0]) > max(limit, packetBytes) && c.level.applied >= feature.Parts {
 		limit = max(limit, trainBatchBytes)
 	}
 	return fit(commands, limit, c.cfg.Limits.BatchCommands)

@@ -3,6 +3,7 @@ package paxos
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -81,7 +82,7 @@ func (c *Core) leadChange() {
 			c.handOver(fitter)
 		}
 		return
-	case c.cfg.Name == "" || c.level.applied < membersLevel || d.Next == nil && (d.Leader == "" || d.Leader == c.cfg.Name):
+	case c.cfg.Name == "" || c.level.applied < feature.Members || d.Next == nil && (d.Leader == "" || d.Leader == c.cfg.Name):
 		c.pause = pause{}
 		return
 	case !c.guests.takeNews(c.now) && !c.pause.active():

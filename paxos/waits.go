@@ -1,6 +1,10 @@
 package paxos
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/anodekv/anode/internal/paxos/feature"
+)
 
 // Wait is what a change of members waits for, as one replica sees it.
 type Wait uint8
@@ -74,7 +78,7 @@ func (c *Core) Change() Change {
 		return Change{}
 	case !c.serving():
 		return Change{Waits: WaitsForLeader}
-	case c.level.applied < membersLevel:
+	case c.level.applied < feature.Members:
 		return Change{Waits: WaitsForLevel}
 	case !c.conf.isStep(next):
 		return Change{Waits: WaitsForPlan}

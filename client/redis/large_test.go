@@ -12,8 +12,8 @@ import (
 	"github.com/anodekv/anode/client/anodetest"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/resp"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/shard/local"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 // each repeats an item for the numbers from first up to end, which take the place of each "#".
@@ -45,7 +45,7 @@ var largeScenarios = map[string]func(s *testServer){
 
 // startBasic starts a server whose shards have the basic limits, which few keys exceed.
 func startBasic(t testing.TB) *testServer {
-	basic := func(c *local.Config) { c.FeatureLevel = twopc.LargeLevel - 1 }
+	basic := func(c *local.Config) { c.FeatureLevel = feature.Large - 1 }
 	return startAt(t, anodetest.Start(t, anodetest.Nodes(1), basic), Config{})
 }
 

@@ -22,13 +22,13 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn/twopc/leader"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 func statusCommand() *cobra.Command {
@@ -336,13 +336,13 @@ func printEarly(out io.Writer, n *admin.NodeStatus) {
 		t.EarlyOff += r.Requests.EarlyOff
 		t.Recorded += r.Requests.Recorded
 		t.NotRecorded += r.Requests.NotRecorded
-		if r.Error == "" && r.FeatureLevel < uint32(participant.MergeLevel) {
+		if r.Error == "" && r.FeatureLevel < uint32(feature.Proposals) {
 			old = append(old, fmt.Sprint(uint32(r.Shard)))
 		}
 	}
 	fmt.Fprintf(out, "\nnode %s: commit: tapir", n.Node)
 	if len(old) > 0 {
-		fmt.Fprintf(out, "; no effect on shard %s before feature level %d", strings.Join(old, ","), participant.MergeLevel)
+		fmt.Fprintf(out, "; no effect on shard %s before feature level %d", strings.Join(old, ","), feature.Proposals)
 	}
 	fmt.Fprintln(out)
 	if asked := t.Early + t.EarlyConflicts + t.EarlyBusy + t.EarlyOff; asked > 0 {

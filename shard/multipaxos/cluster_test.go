@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/multipaxos"
@@ -82,7 +83,7 @@ func list(letters string) []string { return strings.Split(letters, "") }
 // newCluster starts the members, and waits until the client has written some keys. The log is
 // short, so that a new node needs a snapshot.
 func newCluster(tb testing.TB, d durability, members string, options ...func(*cluster)) *cluster {
-	c := &cluster{tb: tb, durability: d, timing: paxos.DefaultTiming(), level: participant.NewestLevel, now: 1, rand: rand.New(rand.NewSource(1))}
+	c := &cluster{tb: tb, durability: d, timing: paxos.DefaultTiming(), level: feature.Newest, now: 1, rand: rand.New(rand.NewSource(1))}
 	c.directory.Members = list(members)
 	for _, name := range list("abcdefg") {
 		c.nodes = append(c.nodes, &node{c: c, name: name})
@@ -200,7 +201,7 @@ func (n *node) boot() {
 		p = *n.promise
 	}
 	n.promise = new(p.NextIncarnation())
-	state := multipaxos.NewSaved(participant.Config{Map: topology.NewMap(1)}, participant.NewestLevel)
+	state := multipaxos.NewSaved(participant.Config{Map: topology.NewMap(1)}, feature.Newest)
 	n.start(n.journal.open(n.c.tb, state), state)
 }
 
@@ -210,7 +211,7 @@ func (n *node) start(saved *paxos.SavedState, state *multipaxos.Saved) {
 	cfg := paxos.Config{
 		Cluster: theCluster, Group: theGroup, Name: n.name, Past: c.past, Directory: new(c.directory), Timing: c.timing, Limits: limits,
 		Journal: c.durability != inMemory, AwaitSync: c.durability == synced, Saved: saved,
-		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: c.level}, Rand: rand.New(rand.NewSource(c.rand.Int63())),
+		Levels: paxos.Levels{Known: feature.Newest, Allowed: c.level}, Rand: rand.New(rand.NewSource(c.rand.Int63())),
 	}
 	if c.durability == async {
 		cfg.ColdStart = wire.Second
@@ -297,7 +298,7 @@ func (n *node) carryOut(r replica.Ready) bool {
 		n.engine, n.promise, n.journal = nil, nil, memoryJournal{}
 		return false
 	case r.Ended:
-		n.start(nil, multipaxos.NewSaved(participant.Config{Map: topology.NewMap(1)}, participant.NewestLevel))
+		n.start(nil, multipaxos.NewSaved(participant.Config{Map: topology.NewMap(1)}, feature.Newest))
 		return true
 	case r.Members != nil:
 		n.names = r.Members.Names

@@ -10,9 +10,6 @@ import (
 
 // Reads for which the client asks the followers, see package short.
 
-// confirmLevel is the feature level from which on all members answer the questions of clients.
-const confirmLevel = feature.Turns
-
 // confirmations is the memory of a follower's answers until the next Ready.
 type confirmations []byte
 
@@ -34,7 +31,7 @@ func (c *confirmations) answer(to []replica.Reply, core *paxos.Core, from wire.C
 // followed returns the arguments of [leader.Leader.Followed].
 func followed(core *paxos.Core, level wire.Level) (leader.Terms, wire.Time) {
 	view, incarnations, at := core.Followed()
-	if level < confirmLevel {
+	if level < feature.Turns {
 		incarnations = nil
 	}
 	return leader.Terms{View: view, Incarnations: incarnations}, at

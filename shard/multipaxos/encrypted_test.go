@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
@@ -232,7 +233,7 @@ func addsStoredWrong(t *testing.T) string {
 			var r paxos.JournalRecords
 			memory := bytes.Clone(c.raw)
 			f, _, _, _ := wire.Parse(memory)
-			saved := multipaxos.NewSaved(participant.Config{Map: topology.NewMap(1)}, participant.NewestLevel)
+			saved := multipaxos.NewSaved(participant.Config{Map: topology.NewMap(1)}, feature.Newest)
 			err := saved.AddStored(&r, seal.NewCipher(nodeKeys(c.file, mode), nil), f)
 			unchanged := bytes.Equal(memory, c.raw)
 			clear(memory)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/slab"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
@@ -74,7 +75,7 @@ func gapsUnderACheckpoint(t *testing.T) {
 
 func gapsInAReplay(t *testing.T) {
 	g := newGroupWithin(strict{t}, bothKeys, paxos.DefaultLimits())
-	saved := multipaxos.NewSaved(participant.Config{Map: topology.NewMap(1)}, participant.NewestLevel)
+	saved := multipaxos.NewSaved(participant.Config{Map: topology.NewMap(1)}, feature.Newest)
 	g.tap = func(_ *member, d transport.Datagram) {
 		transport.Each(d.Data, g.keys, func(f wire.Frame) {
 			if f.Kind == wire.KindAccept && f.Op == saved.State().Applied()+1 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
@@ -78,7 +79,7 @@ func newGroup(tb testing.TB, keys wire.Keys) *group {
 func newGroupWithin(tb testing.TB, keys wire.Keys, limits paxos.Limits) *group {
 	g := &group{tb: tb, keys: keys, now: 1, limits: limits}
 	for r := range g.levels {
-		g.levels[r] = paxos.Levels{Known: participant.NewestLevel, Allowed: participant.NewestLevel}
+		g.levels[r] = paxos.Levels{Known: feature.Newest, Allowed: feature.Newest}
 	}
 	for r := range g.members {
 		g.members[r] = g.boot(wire.ReplicaID(r), &replica.MemoryDisk{}, replica.UserSpace{})

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -20,10 +21,7 @@ import (
 )
 
 // The tests pretend that there is a newer version of the program, which knows one more level.
-const (
-	present = participant.NewestLevel
-	newer   = participant.NewestLevel + 1
-)
+const newer = feature.Newest + 1
 
 // restart starts a member again with a version of the program that knows a level.
 func (g *group) restart(r wire.ReplicaID, known wire.Level) {
@@ -57,7 +55,7 @@ func (g *group) staysOut(r wire.ReplicaID) {
 	incarnation := m.engine.State().Incarnation
 	for range 500 {
 		g.run(turn)
-		if s := m.engine.State(); s.Status != paxos.Recovering || s.UnknownLevel != newer || s.Level > present || s.Incarnation != incarnation {
+		if s := m.engine.State(); s.Status != paxos.Recovering || s.UnknownLevel != newer || s.Level > feature.Newest || s.Incarnation != incarnation {
 			g.tb.Fatalf("member %d: %v at level %d, unknown %d, incarnation %d after %d", r, s.Status, s.Level, s.UnknownLevel, s.Incarnation, incarnation)
 		}
 	}
@@ -79,20 +77,20 @@ func (g *group) session(client txn.ClientID) wire.Level {
 func TestALevelRisesWhenAllMembersKnowIt(t *testing.T) {
 	g := newGroup(t, bothKeys)
 	g.put(1, "a", "1")
-	g.atLevel(present, "all are old")
+	g.atLevel(feature.Newest, "all are old")
 	g.restart(0, newer)
-	g.atLevel(present, "one is new")
+	g.atLevel(feature.Newest, "one is new")
 	g.restart(1, newer)
-	g.atLevel(present, "two are new")
-	g.restart(0, present)
-	g.atLevel(present, "one has gone back")
+	g.atLevel(feature.Newest, "two are new")
+	g.restart(0, feature.Newest)
+	g.atLevel(feature.Newest, "one has gone back")
 	g.restart(0, newer)
-	g.atLevel(present, "two are new again")
+	g.atLevel(feature.Newest, "two are new again")
 	g.restart(2, newer)
-	g.levels[2].Allowed = present
+	g.levels[2].Allowed = feature.Newest
 	g.members[2] = g.boot(2, g.members[2].disk, replica.UserSpace{})
-	g.atLevel(present, "one does not allow it")
-	if l := g.session(2); l != present {
+	g.atLevel(feature.Newest, "one does not allow it")
+	if l := g.session(2); l != feature.Newest {
 		t.Errorf("a client gets level %d", l)
 	}
 	g.restart(2, newer)
@@ -101,7 +99,7 @@ func TestALevelRisesWhenAllMembersKnowIt(t *testing.T) {
 		t.Errorf("a client gets level %d after the upgrade", l)
 	}
 
-	g.restart(1, present)
+	g.restart(1, feature.Newest)
 	g.staysOut(1)
 	g.put(4, "b", "2")
 	g.restart(1, newer)
@@ -112,10 +110,10 @@ func TestALevelRisesWhenAllMembersKnowIt(t *testing.T) {
 func TestNoLevelRisesWhileAMemberIsAway(t *testing.T) {
 	g := newGroup(t, bothKeys)
 	for r := range wire.ReplicaID(members) {
-		g.levels[r] = paxos.Levels{Known: newer, Allowed: present}
+		g.levels[r] = paxos.Levels{Known: newer, Allowed: feature.Newest}
 		g.members[r] = g.boot(r, &replica.MemoryDisk{}, replica.UserSpace{})
 	}
-	g.atLevel(present, "nobody allows the new level")
+	g.atLevel(feature.Newest, "nobody allows the new level")
 	for r := range wire.ReplicaID(members) {
 		g.restart(r, newer)
 		if r < 2 {
@@ -130,7 +128,7 @@ func TestNoLevelRisesWhileAMemberIsAway(t *testing.T) {
 				g.step(m, in...)
 			}
 		}
-		if l := leader.engine.State().Level; l != present {
+		if l := leader.engine.State().Level; l != feature.Newest {
 			t.Fatalf("level %d without member 2", l)
 		}
 	}
@@ -208,7 +206,7 @@ func TestMembersOfBothVersionsAgree(t *testing.T) {
 			if out := g.outside(); out >= 0 {
 				r, outs = wire.ReplicaID(out), outs+1
 			}
-			g.restart(r, present+wire.Level(rng.Intn(2)))
+			g.restart(r, feature.Newest+wire.Level(rng.Intn(2)))
 			g.run(wire.Duration(rng.Intn(100)) * wire.Millisecond)
 			g.put(client, fmt.Sprint("key", rng.Intn(5)), fmt.Sprint(client))
 		}
@@ -250,7 +248,7 @@ func TestASavedStateHasALevel(t *testing.T) {
 	for _, c := range []struct {
 		known wire.Level
 		newer bool
-	}{{present, true}, {newer, false}} {
+	}{{feature.Newest, true}, {newer, false}} {
 		log := multipaxos.NewSaved(cfg, c.known)
 		if log.Newer() {
 			t.Error("an empty log is newer")

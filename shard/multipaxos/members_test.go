@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // smooth checks that the client has needed no timeout, was refused only with the next leader, and
@@ -76,7 +76,7 @@ func TestChangeSaysWhatItWaitsFor(t *testing.T) {
 }
 
 func TestMembersChangeOnlyAtTheirLevel(t *testing.T) {
-	c := newCluster(t, async, "abc", func(c *cluster) { c.level = participant.MembersLevel - 1 })
+	c := newCluster(t, async, "abc", func(c *cluster) { c.level = feature.Members - 1 })
 	c.plan("abd")
 	c.run(300 * wire.Millisecond)
 	c.waits("a", paxos.WaitsForLevel)

@@ -1,6 +1,7 @@
 package multipaxos
 
 import (
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
@@ -33,7 +34,7 @@ func (e *Engine) propose(t replica.Instant, from wire.Caller, body []byte) {
 	}
 	view, incarnation := e.core.Standing()
 	proposal, ok := e.read(&p, from.Ticket)
-	if e.state.Level() < participant.MergeLevel {
+	if e.state.Level() < feature.Proposals {
 		ok = false // another member might not merge it
 	}
 	recorded := ok && e.core.Record(t.Now, proposal)
@@ -129,7 +130,7 @@ func (e *Engine) reportLogged() {
 		e.logged = 0 // another term
 	}
 	var terms leader.Terms
-	if view, incarnations, ok := e.core.EarlyTerms(); ok && e.state.Level() >= participant.MergeLevel {
+	if view, incarnations, ok := e.core.EarlyTerms(); ok && e.state.Level() >= feature.Proposals {
 		terms = leader.Terms{View: view, Incarnations: incarnations}
 	}
 	e.leader.Logged(total-e.logged, terms)

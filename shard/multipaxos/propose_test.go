@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
@@ -73,7 +74,7 @@ func TestNoEarlyDecisionsBeforeAllMembersMerge(t *testing.T) {
 
 func earlyInUpgrade(t *testing.T) int {
 	g := newGroup(t, bothKeys)
-	g.levels[2].Allowed = participant.MergeLevel - 1
+	g.levels[2].Allowed = feature.Proposals - 1
 	g.members[2] = g.boot(2, &replica.MemoryDisk{}, replica.UserSpace{}) // the group has not formed yet
 	_, answers := proposeToAll(t, g)
 	return answers[wire.KindEarly] + answers[wire.KindNoted]

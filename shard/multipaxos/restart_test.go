@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/journal"
@@ -49,7 +50,7 @@ func BenchmarkRestart(b *testing.B) {
 				runtime.GC()
 				used -= processorTime(b)
 				b.StartTimer()
-				state := multipaxos.NewSaved(w.shard, participant.NewestLevel)
+				state := multipaxos.NewSaved(w.shard, feature.Newest)
 				j, _, err := journal.Open(cfg, state)
 				if err != nil {
 					b.Fatal(err)
@@ -92,7 +93,7 @@ func newJournaled(t testing.TB) *journaled {
 	w.state = participant.New(w.shard)
 	w.state.RestoreEmpty(0)
 	var err error
-	if w.journal, _, err = journal.Open(w.cfg, multipaxos.NewSaved(w.shard, participant.NewestLevel)); err != nil {
+	if w.journal, _, err = journal.Open(w.cfg, multipaxos.NewSaved(w.shard, feature.Newest)); err != nil {
 		t.Fatal(err)
 	}
 	w.append(&paxos.JournalRecords{Enter: &paxos.Enter{Begins: paxos.Empty}})

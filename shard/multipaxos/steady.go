@@ -1,6 +1,7 @@
 package multipaxos
 
 import (
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -50,7 +51,7 @@ func (c *steadyClock) compare(now wire.Time, wall txn.Timestamp) (stepped bool) 
 // entries.
 func (e *Engine) watchSteps(now wire.Time) {
 	c := &e.steady
-	if e.leader.Wall() == 0 || e.state.Level() < participant.SteadyLevel {
+	if e.leader.Wall() == 0 || e.state.Level() < feature.Disks {
 		return
 	}
 	wall := txn.Timestamp(e.core.Wall(now))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
@@ -21,7 +22,6 @@ import (
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // With a wrong key or cluster, the client's error names the possible cause, and the server counts
@@ -178,7 +178,7 @@ func TestForgedFramesChangeNothing(t *testing.T) {
 	node := top.Groups[0].Members[at.Replica]
 	c.eventually("a new cluster has raised its feature level", func() bool {
 		s := c.status(node, at.Group)
-		return s.Level == participant.NewestLevel && s.Chosen == s.Last
+		return s.Level == feature.Newest && s.Chosen == s.Last
 	})
 	keys := c.frameKeys()
 	s := newSocket(t, keys)

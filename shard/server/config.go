@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/internal/shard/remote"
 	"github.com/anodekv/anode/paxos"
@@ -17,7 +18,6 @@ import (
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // minSessionTimeout is twice the time after which an idle client opens a new session.
@@ -160,7 +160,7 @@ func (c *Config) setDefaults() error {
 		c.LossWindow = DefaultLossWindow
 	}
 	if c.FeatureLevel == 0 {
-		c.FeatureLevel = participant.NewestLevel
+		c.FeatureLevel = feature.Newest
 	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)

@@ -14,13 +14,13 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/shard/remote"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // elastic is a cluster whose members change. Its nodes are n0, n1 and so on. Those that the
@@ -57,7 +57,7 @@ func startElastic(t *testing.T, nodes, shards int, durability server.Durability)
 func (e *elastic) awaitLevel() {
 	for g := range e.topology.Groups {
 		e.eventually("a new shard has raised its feature level, which takes all members", func() bool {
-			return e.status(e.leader(topology.ID(g)), topology.ID(g)).Level == participant.NewestLevel
+			return e.status(e.leader(topology.ID(g)), topology.ID(g)).Level == feature.Newest
 		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/shard/hosting"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
@@ -96,7 +97,7 @@ func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64
 		Secrets: n.frameSecrets(), LoginsOnly: n.cfg.Encryption == wire.EncryptionRequired,
 		Keys: n.keys(), ProofKey: n.proofKey, DatagramBytes: n.cfg.DatagramBytes,
 		NewEngine: func(p paxos.Promise) (replica.Engine, error) {
-			return n.newEngine(s, p, share, nil, multipaxos.NewSaved(n.shardConfig(id), participant.NewestLevel))
+			return n.newEngine(s, p, share, nil, multipaxos.NewSaved(n.shardConfig(id), feature.Newest))
 		},
 		Members:     func(m paxos.Membership) { n.membersChanged(id, &members, m) },
 		Lost:        func(s replica.State) { n.lost(id, s) },
@@ -186,7 +187,7 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 	cfg := paxos.Config{
 		Timing: n.cfg.Timing, Limits: n.limits(), Saved: saved, Rand: rand.New(rand.NewSource(int64(seed))),
 		Journal: n.cfg.Durability != Memory, AwaitSync: n.cfg.Durability == Sync, HoldsReplies: true, ColdStart: n.cfg.coldStart(),
-		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: n.cfg.FeatureLevel},
+		Levels: paxos.Levels{Known: feature.Newest, Allowed: n.cfg.FeatureLevel},
 	}
 	if s.journal != nil {
 		cfg.Archive = s.journal.Archive()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos"
@@ -19,7 +20,6 @@ import (
 	"github.com/anodekv/anode/shard/internal/health"
 	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn/twopc/leader"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 const (
@@ -74,7 +74,7 @@ func (r *reporter) publish(d *directory.Directory, state *health.Node, problems 
 
 // summarizeChange adds what a command needs to plan a change of members, and to follow it.
 func (r *reporter) summarizeChange(out *status.Node, d *directory.Directory, state *health.Node) {
-	out.Level, out.AllowedLevel = uint32(participant.NewestLevel), uint32(r.cfg.FeatureLevel)
+	out.Level, out.AllowedLevel = uint32(feature.Newest), uint32(r.cfg.FeatureLevel)
 	out.MemoryLimit, out.DiskFree, out.Learners = r.memory.Plan().Limit, r.disk.free(), state.Learners
 	if times := r.disk.backups.Load(); times != nil {
 		out.Backup = times.State()

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/shard/gossip"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // spreadOverZones ends a bootstrap with a plan, if the zones need one. The first layout cannot
@@ -18,7 +18,7 @@ import (
 // unasked.
 func (f *facts) spreadOverZones(run context.Context) {
 	if s := f.standing(); !f.cfg.founds() || !s.Founder || s.Recalled || s.Unnumbered ||
-		f.cfg.FeatureLevel < participant.MembersLevel || !placedByDefault(f.cfg.Topology) {
+		f.cfg.FeatureLevel < feature.Members || !placedByDefault(f.cfg.Topology) {
 		return
 	}
 	for !f.view().Directory.Bootstrapped() {

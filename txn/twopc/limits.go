@@ -1,50 +1,6 @@
 package twopc
 
-import (
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/txn"
-)
-
-// FirstLevel is the feature level with which a shard begins.
-const FirstLevel = feature.First
-
-// OperationsLevel is the feature level from which on shards evaluate operations. Below it they
-// ignore the field Op of a write. So a client must not send operations then.
-const OperationsLevel = feature.Operations
-
-// ExpiryLevel is the feature level from which on keys expire. Below it shards ignore the field
-// Expiry of a write. So a client must not send one then. Reserved keys need this level, too:
-// older versions skip a command that has one.
-const ExpiryLevel = feature.Expiry
-
-// PartsLevel is the feature level from which on shards give each part of a merged transaction a
-// stamp of its own. Below it they ignore [txn.Parts]. So a client must not merge then.
-const PartsLevel = feature.Parts
-
-// UsersLevel is the feature level from which on shards store user records and check permissions.
-// Below it they skip every command that names a credential.
-const UsersLevel = feature.Users
-
-// LargeLevel is the feature level from which on values and transactions can be larger.
-const LargeLevel = feature.Large
-
-// SlotsLevel is the feature level from which on hash slots can move between shards.
-const SlotsLevel = feature.Slots
-
-// SumsLevel is the feature level from which on the parts of a merged transaction can add to one
-// key. Each then adds to the sum of the one before.
-const SumsLevel = feature.Sums
-
-// UnfinishedLevel is the feature level from which on shards respect [txn.Submit.Unfinished].
-const UnfinishedLevel = feature.Whole
-
-// CounterExpiryLevel is the feature level from which on an addition gives its expiry to a key that
-// it creates. Below it shards ignore that expiry. So a client must not send one then.
-const CounterExpiryLevel = feature.Whole
-
-// TurnsLevel is the feature level from which on a Sweep can spare the keys of turns, and a turn can
-// have more than 128 ranges.
-const TurnsLevel = feature.Turns
+import "github.com/anodekv/anode/txn"
 
 // Limits that coordinators and participants agree on.
 const (

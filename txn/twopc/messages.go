@@ -162,8 +162,8 @@ type Sweep struct {
 	Until txn.Timestamp
 	// Shift is the sum of the steps of the wall clocks that the leader had applied.
 	Shift txn.Timestamp
-	// Spared is empty, or an encoded list of [txn.Range] in ascending order. From [TurnsLevel] on,
-	// their keys stay.
+	// Spared is empty, or an encoded list of [txn.Range] in ascending order. From [feature.Turns]
+	// on, their keys stay.
 	Spared string
 	// Only is empty, or an encoded list of keys. From feature level 16 on, all others stay.
 	Only string

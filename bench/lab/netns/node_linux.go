@@ -14,8 +14,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 // Program is the path of the command anode that the nodes run.
@@ -48,7 +48,7 @@ func (l *Lab) writeConfig(i int) error {
 	fmt.Fprintf(&b, "node: %s\nadmin: %q\ndata-dir: %s\nkey-file: %s\ndurability: %v\noffload: %v\nbatch-commands: %d\n",
 		n.Name, n.admin(), l.dataDir(n.Name), filepath.Join(l.Dir(), "keys"), cfg.Durability, cfg.Offload, cfg.BatchCommands)
 	if cfg.BatchCommands == 1 && cfg.Settings["feature-level"] == "" {
-		fmt.Fprintf(&b, "feature-level: %d\n", twopc.PartsLevel-1)
+		fmt.Fprintf(&b, "feature-level: %d\n", feature.Parts-1)
 	}
 	if cfg.Encryption != wire.EncryptionOff {
 		fmt.Fprintf(&b, "encryption: %v\n", cfg.Encryption)

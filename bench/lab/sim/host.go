@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"runtime/debug"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/shard/hosting"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
@@ -178,7 +179,7 @@ func (s *hosted) staysOld() bool { return s.c.plan.OnlyLevel != 0 && s.host.id >
 func (s *hosted) levels() paxos.Levels {
 	known := s.c.plan.firstLevel()
 	if (s.starts > 0 || s.c.plan.upgraded > 0) && !s.staysOld() {
-		known = participant.NewestLevel + 1
+		known = feature.Newest + 1
 	}
 	return paxos.Levels{Known: known, Allowed: known}
 }

@@ -6,12 +6,12 @@ import (
 	"math/rand"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/multipaxos"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Situations of saved logs.
@@ -145,7 +145,7 @@ func (j *journal) takePinned() {
 		return
 	}
 	next, count := j.s.host.setting, j.s.c.situations
-	state, cipher := multipaxos.NewSaved(j.s.shardConfig(), participant.NewestLevel), seal.NewCipher(next.secrets, nil)
+	state, cipher := multipaxos.NewSaved(j.s.shardConfig(), feature.Newest), seal.NewCipher(next.secrets, nil)
 	for _, frame := range f.slot.Rest(j.last()) {
 		var records paxos.JournalRecords
 		if err := state.AddStored(&records, cipher, frame); err != nil {

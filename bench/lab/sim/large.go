@@ -3,8 +3,8 @@ package sim
 import (
 	"math/rand"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Situations of runs with large values.
@@ -45,12 +45,12 @@ func (p Plan) firstLevel() wire.Level {
 		return p.OnlyLevel
 	}
 	if p.OlderLevel && p.lastRelease {
-		return lastReleaseLevel
+		return feature.LastRelease
 	}
 	if p.OlderLevel {
-		return participant.DiskLevel - 1
+		return feature.Disks - 1
 	}
-	return participant.NewestLevel
+	return feature.Newest
 }
 
 // padding draws by how many bytes to lengthen a value.

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Situations of plans.
@@ -150,7 +150,7 @@ func (n *nemesis) drainDead() func() {
 	c, h := n.c, n.c.expendable()
 	// The commands refuse this while a shard needs the host to reach the level of changes.
 	if h == nil || len(h.hosted) == 0 || slices.ContainsFunc(h.hosted, func(s *hosted) bool {
-		return s.engine == nil || s.engine.Participant().Level() < participant.MembersLevel
+		return s.engine == nil || s.engine.Participant().Level() < feature.Members
 	}) {
 		return nil
 	}

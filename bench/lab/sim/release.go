@@ -11,8 +11,7 @@ import (
 // Nodes and clients of the last release, which cannot withdraw a vote.
 
 const (
-	lastReleaseLevel = feature.HotKeys
-	// lastReleaseRuns is the share of the runs that begin at that level.
+	// lastReleaseRuns is the share of the runs that begin at [feature.LastRelease].
 	lastReleaseRuns = 0.15
 	lastReleaseRun  = "run that begins at the feature level of the last release"
 )
@@ -32,10 +31,10 @@ func atLastRelease(kind wire.Kind, body []byte) []byte {
 	var session txn.SessionReply
 	switch {
 	case kind == wire.KindTxnReply && txn.TxnReplyBody.Decode(body, &vote) == nil:
-		vote.Level = min(vote.Level, lastReleaseLevel)
+		vote.Level = min(vote.Level, feature.LastRelease)
 		return txn.TxnReplyBody.Append(nil, &vote)
 	case kind == wire.KindSessionReply && txn.SessionReplyBody.Decode(body, &session) == nil:
-		session.Level = min(session.Level, lastReleaseLevel)
+		session.Level = min(session.Level, feature.LastRelease)
 		return txn.SessionReplyBody.Append(nil, &session)
 	}
 	return body

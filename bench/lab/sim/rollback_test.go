@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -17,8 +18,8 @@ const (
 )
 
 const (
-	// rollbackLevel is the last feature level at which shards commit before the votes are on disk.
-	rollbackLevel wire.Level = 6
+	// beforeDisks is the last feature level at which shards commit before the votes are on disk.
+	beforeDisks = feature.Disks - 1
 	// blackoutAfter is how long the cluster runs before the power fails.
 	blackoutAfter = wire.Second
 	// blackoutBound is the greatest age of an acknowledged write that the power cut may take. The
@@ -68,7 +69,7 @@ const rollbackSeeds = 200
 func runRollback(seed int64) (Report, error) {
 	return guarded(seed, func() (Report, error) {
 		p := &blackout{simulation: newPlanned(seed, false, Cut{}, func(p *Plan) {
-			p.Groups, p.Journal, p.AwaitSync, p.OnlyLevel = min(max(p.Groups, 2), 3), true, false, rollbackLevel
+			p.Groups, p.Journal, p.AwaitSync, p.OnlyLevel = min(max(p.Groups, 2), 3), true, false, beforeDisks
 		})}
 		return p.finish(p.play())
 	})
@@ -91,12 +92,12 @@ func runUpgrade(seed int64) (rolledBack bool, err error) {
 	_, err = guarded(seed, func() (Report, error) {
 		p := &blackout{simulation: newPlanned(seed, false, Cut{}, func(p *Plan) {
 			p.Hosts, p.Groups, p.Replicas, p.upgraded = 5, 3, 3, 3
-			p.Journal, p.AwaitSync, p.OnlyLevel = true, false, rollbackLevel
+			p.Journal, p.AwaitSync, p.OnlyLevel = true, false, beforeDisks
 		})}
 		err := p.play()
 		if err == nil {
 			state := p.c.groups[0][0].engine.Participant()
-			rolledBack = state.Level() > rollbackLevel && state.Stats().RolledBack > 0
+			rolledBack = state.Level() > beforeDisks && state.Stats().RolledBack > 0
 		}
 		return p.finish(err)
 	})

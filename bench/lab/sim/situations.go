@@ -3,9 +3,9 @@ package sim
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard/replica"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Situations of snapshots.
@@ -124,7 +124,7 @@ func (c *cluster) countSituations(s *hosted, now *replica.State) {
 	c.countEarly(s, now)
 	if s.engine.Participant().Level() > was.Level && was.Level > 0 && was.Status == paxos.Normal {
 		c.situations[levelRaised]++
-		if c.plan.Large && c.plan.OlderLevel && was.Level < participant.NewestLevel && s.engine.Participant().Level() >= participant.NewestLevel {
+		if c.plan.Large && c.plan.OlderLevel && was.Level < feature.Newest && s.engine.Participant().Level() >= feature.Newest {
 			c.situations[largeUpgraded]++
 		}
 	}

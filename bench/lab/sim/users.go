@@ -8,9 +8,9 @@ import (
 	"github.com/anodekv/anode/internal/access/login"
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/bench/workloads"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
@@ -121,7 +121,7 @@ func (a *admin) later() { a.s.w.after(a.s.w.between(0, 100*wire.Millisecond+a.s.
 func (a *admin) command() {
 	s, c := a.s, a.s.c
 	ready := len(a.newest) > 0 || !slices.ContainsFunc(c.liveGroups(), func(group []*hosted) bool {
-		return !slices.ContainsFunc(running(group), func(r *hosted) bool { return r.engine.Participant().Level() >= twopc.UsersLevel })
+		return !slices.ContainsFunc(running(group), func(r *hosted) bool { return r.engine.Participant().Level() >= feature.Users })
 	})
 	switch {
 	case s.healed:

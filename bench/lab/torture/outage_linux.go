@@ -18,9 +18,9 @@ import (
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // outages plays the rounds of a plan with [Plan.Power].
@@ -137,7 +137,7 @@ type firstOps map[[3]int]uint64
 func (first firstOps) advanced(node int, r *admin.ReplicaStatus) bool {
 	const writes = 20
 	id := [3]int{node, int(r.Shard), int(r.Generation)}
-	if r.Status != "normal" || r.FeatureLevel < uint32(participant.NewestLevel) {
+	if r.Status != "normal" || r.FeatureLevel < uint32(feature.Newest) {
 		delete(first, id)
 		return false
 	}

@@ -3,8 +3,8 @@ package torture
 import (
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 func TestWritesCountAnewInEachGeneration(t *testing.T) {
@@ -15,7 +15,7 @@ func TestWritesCountAnewInEachGeneration(t *testing.T) {
 
 // miscountedWrites lets a survivor pass a cold start between two polls.
 func miscountedWrites() string {
-	first, r := firstOps{}, admin.ReplicaStatus{Status: "normal", FeatureLevel: uint32(participant.NewestLevel)}
+	first, r := firstOps{}, admin.ReplicaStatus{Status: "normal", FeatureLevel: uint32(feature.Newest)}
 	at := func(applied uint64) bool { r.Log.Applied = applied; return first.advanced(0, &r) }
 	if at(5000) || at(5001) {
 		return "one write is enough"

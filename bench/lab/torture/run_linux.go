@@ -17,10 +17,10 @@ import (
 	"github.com/anodekv/anode/bench/history"
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Config configures [Run].
@@ -191,7 +191,7 @@ func (r *run) labConfig(clocks string) netns.Config {
 		c.Settings["session-timeout"] = sessionTimeout.String()
 	}
 	if r.Plan.operated() || r.Plan.Access || r.Delay > 0 { // the lab would keep nodes with one command per entry at an earlier level
-		c.Settings["feature-level"] = fmt.Sprint(participant.NewestLevel)
+		c.Settings["feature-level"] = fmt.Sprint(feature.Newest)
 	}
 	return c
 }

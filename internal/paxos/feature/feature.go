@@ -1,8 +1,11 @@
 // Package feature has the table of all feature levels. A level is the version of what log entries
 // mean. A shard takes it when all of its members know it.
 //
-// No other package has the number of a level. For a new one, add a row here and in
-// docs/upgrading.md, and raise [Newest].
+// No other package has the number of a level, or another name for it. For a new one, add a row here
+// and in docs/upgrading.md, and raise [Newest].
+//
+// Below a level, shards ignore the fields that it brings, or skip the whole command, as older
+// versions do. So a client must not send them then.
 package feature
 
 import "github.com/anodekv/anode/paxos/wire"
@@ -15,7 +18,7 @@ const (
 	// Rollback lets shards remember their recent commits, and roll back together after a loss.
 	Rollback wire.Level = 2
 	// Proposals lets each new leader merge the recorded proposals. Commits in one round trip need
-	// that.
+	// that of every member, because any of them can lead next.
 	Proposals wire.Level = 3
 	// Operations lets shards evaluate additions, appends and conditional writes.
 	Operations wire.Level = 4
@@ -28,7 +31,7 @@ const (
 	// clock.
 	Disks wire.Level = 7
 	// Parts gives each part of a merged transaction its own stamp. Members know [wire.FlagSilent],
-	// and so acknowledge a burst of entries once.
+	// and so acknowledge a burst of entries once. They take entries that travel in pieces.
 	Parts wire.Level = 8
 	// Members lets the members of a group change.
 	Members wire.Level = 9
@@ -58,4 +61,6 @@ const (
 
 	// Newest is the newest level that this version of the program knows.
 	Newest = Withdraw
+	// LastRelease is the newest level of the last release. The simulator upgrades from it.
+	LastRelease = HotKeys
 )

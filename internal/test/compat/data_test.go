@@ -16,7 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/txn/twopc/participant"
+	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 // The new nodes find all data in the directories of a release, however its nodes have ended.
@@ -230,7 +230,7 @@ func (c *cluster) compare(b build, want []string) {
 
 func (c *cluster) awaitNewestLevel() {
 	c.t.Helper()
-	c.awaitReplicas("the feature level rises", func(r replica, _ bool) bool { return r.Level == int(participant.NewestLevel) })
+	c.awaitReplicas("the feature level rises", func(r replica, _ bool) bool { return r.Level == int(feature.Newest) })
 }
 
 // awaitEqualReplicas waits until the replicas of each shard have the same state.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/anodekv/anode/txn/twopc/participant"
+	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 // The power fails at each step of an upgrade, right after a transaction over all shards. Each node
@@ -52,7 +52,7 @@ func TestPowerCutsDuringAnUpgrade(t *testing.T) {
 				t.Fatalf("step %d: the shards have %v", step, values)
 			}
 			if step < len(builds)-1 && !r.servesAlone {
-				c.must(allReplicas(func(r replica, _ bool) bool { return r.Level < int(participant.WholeLevel) }))
+				c.must(allReplicas(func(r replica, _ bool) bool { return r.Level < int(feature.Whole) }))
 			}
 		}
 		c.awaitNewestLevel()

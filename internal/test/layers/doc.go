@@ -8,7 +8,8 @@
 //     numbers. So the simulator can replay a run from its seed.
 //   - The SDK takes time, waiting and chance only from package env, for the same reason.
 //   - Functions are short, large types do not grow, and comments are at most 100 columns wide.
-//   - New code hides no statement in an if, and only package feature has the numbers of levels.
+//   - New code hides no statement in an if.
+//   - Only package feature has the numbers of levels, and only deprecated.go has aliases of them.
 //   - Tests that the documentation names exist.
 //
 // Test files may import any package.

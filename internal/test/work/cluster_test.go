@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/test/work"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
@@ -99,7 +100,7 @@ func (m *member) boot() {
 	limits.KeepBytes = 16 << 10
 	core, err := paxos.New(paxos.Config{
 		Cluster: clusterID, Group: m.group, Self: m.self, Replicas: len(peers), Timing: paxos.DefaultTiming(), Limits: limits,
-		Levels: paxos.Levels{Known: participant.NewestLevel, Allowed: participant.NewestLevel}, Rand: rand.New(rand.NewSource(int64(m.self))),
+		Levels: paxos.Levels{Known: feature.Newest, Allowed: feature.Newest}, Rand: rand.New(rand.NewSource(int64(m.self))),
 	}, promise, c.now)
 	must(c.t, err)
 	m.engine = multipaxos.New(core, m.shard(), leader.Config{

@@ -7,6 +7,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/test/work"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/slots"
@@ -199,7 +200,7 @@ func (p *pieces) lap() {
 // start loads the checkpoint.
 func (l *loaded) start() {
 	file := pieces{bytes.NewReader(l.checkpoint), &l.cost, work.Steps}
-	must(l.t, multipaxos.NewSaved(l.leader().shard(), participant.NewestLevel).Load(l.savedOp, &file))
+	must(l.t, multipaxos.NewSaved(l.leader().shard(), feature.Newest).Load(l.savedOp, &file))
 	file.lap()
 }
 

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"math/rand/v2"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/move"
@@ -15,7 +16,6 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
-	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -104,7 +104,7 @@ func (m *Mover) Due(now wire.Time) (due, look bool) {
 func (m *Mover) Tick(at Moment, d *directory.Directory) duty.List {
 	m.at = at
 	m.reclaim.check(d)
-	look, moves := m.at.Now >= m.lookAt, m.State.Level() >= twopc.SlotsLevel
+	look, moves := m.at.Now >= m.lookAt, m.State.Level() >= feature.Slots
 	if look {
 		m.lookAt = m.at.Now.Add(lookEvery)
 		m.publish(d)

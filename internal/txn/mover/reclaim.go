@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 // reclaim finds the slots of a shard after an accepted loss. Its copy may own slots that have left
@@ -136,7 +136,7 @@ func (c *reclaim) answer(from wire.Addr, asker wire.GroupID, body []byte, unable
 		return false
 	}
 	reply := move.SurveyReply{Nonce: m.Nonce}
-	if !c.enabled || c.State.Level() < twopc.SlotsLevel {
+	if !c.enabled || c.State.Level() < feature.Slots {
 		reply.Reason, reply.View = unable.Reason, unable.View
 		c.reply(duty.Reply, from, wire.KindSurveyReply, move.SurveyReplyBody.Append(nil, &reply))
 		return true

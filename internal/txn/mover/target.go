@@ -3,11 +3,11 @@ package mover
 import (
 	"fmt"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 // spareDivisor is the divisor of the memory limit that a copy leaves to the writes of clients.
@@ -52,8 +52,8 @@ func (t *target) receive(from wire.Addr, source wire.GroupID, body []byte, unabl
 	t.hear(m)
 	switch limit := t.at.Memory; {
 	case m.Cancelled:
-	case t.State.Level() < twopc.SlotsLevel:
-		t.answer(from, m, move.Busy, fmt.Sprintf("needs feature level %d: upgrade and start all its nodes", twopc.SlotsLevel))
+	case t.State.Level() < feature.Slots:
+		t.answer(from, m, move.Busy, fmt.Sprintf("needs feature level %d: upgrade and start all its nodes", feature.Slots))
 	case t.reclaim.doubts:
 		t.answer(from, m, move.Busy, "has lost data, and finds out which slots it owns")
 	case t.State.Ownership().Judge(m) != move.Next:

@@ -3,18 +3,18 @@ package rollback
 import (
 	"math"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/route"
 	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// Raise raises the feature level of the shard. It stops below [participant.WholeLevel], which ends
+// Raise raises the feature level of the shard. It stops below [feature.Whole], which ends
 // rollbacks after a power cut, until the poll is complete.
 func (p *LevelPoll) Raise(now wire.Time, to wire.Level) (duties duty.List) {
-	if to >= participant.WholeLevel && p.Shard.State.Level() < participant.WholeLevel && !p.proceed(now) {
-		to = participant.WholeLevel - 1
+	if to >= feature.Whole && p.Shard.State.Level() < feature.Whole && !p.proceed(now) {
+		to = feature.Whole - 1
 	}
 	if to > p.Shard.State.Level() {
 		duties.Propose(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: to}))
@@ -26,7 +26,7 @@ func (p *LevelPoll) Raise(now wire.Time, to wire.Level) (duties duty.List) {
 // that do not know this answer without a level.
 const LevelRound = math.MaxInt32
 
-// LevelPoll asks one shard after the other whether it has [participant.DiskLevel] on disk, in one
+// LevelPoll asks one shard after the other whether it has [feature.Disks] on disk, in one
 // term. Shards that were added after the founding have never run a version without that level.
 type LevelPoll struct {
 	Shard    *duty.Shard
@@ -64,7 +64,7 @@ func (p *LevelPoll) Answered(now wire.Time, from route.Target, m *twopc.Rollback
 	case p.request == nil || from.Group != p.Next: // a late answer
 	case m.Reason != 0:
 		p.Shard.Others.Repeat(now, p.request, from, m.Reason, m.View)
-	case m.Level < participant.DiskLevel:
+	case m.Level < feature.Disks:
 		p.Shard.Others.BackOff(now, p.request)
 	default:
 		p.advance()

@@ -25,6 +25,7 @@ package rollback
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -78,11 +79,11 @@ type loss struct {
 }
 
 // commitsInDoubt returns the commits of which another shard may have lost its part. After a cold
-// start at [participant.WholeLevel] there are none: all their votes are on disk. Only a cold start
+// start at [feature.Whole] there are none: all their votes are on disk. Only a cold start
 // carries the ownership of the slots into the new generation.
 func commitsInDoubt(state *participant.Reader) []participant.RecentCommit {
 	cold := state.Ownership().Generation == state.Generation()
-	if cold && state.Level() >= participant.WholeLevel {
+	if cold && state.Level() >= feature.Whole {
 		return nil
 	}
 	return state.EndingCommits()

@@ -6,11 +6,10 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // pair returns a key of shard 0 and one of shard 1.
@@ -40,7 +39,7 @@ func transactionsCanBeKeptApart() {
 
 // Below the feature level, a watch would show merged transactions as one.
 func olderShardsGetNoParts() {
-	c := newCluster(twopc.PartsLevel - 1)
+	c := newCluster(feature.Parts - 1)
 	p := c.newClient()
 	tokens := []uint64{p.put("a", c.key(0, "a")), p.put("b", c.key(0, "b"))}
 	p.settle()
@@ -308,7 +307,7 @@ func someTransactionsGoAlone() {
 // The log entry of a merged transaction fits into a datagram.
 func requestsFitIntoDatagrams() {
 	for _, size := range []int{0, 100, 300} {
-		c, user := newCluster(participant.NewestLevel), rights.Record{ID: billing.ID, Name: "a", Rights: rights.All}
+		c, user := newCluster(feature.Newest), rights.Record{ID: billing.ID, Name: "a", Rights: rights.All}
 		c.setUser(user, 0, 1, 2)
 		p := c.newClient(asUser(user)) // its requests are longer
 		var works []txn.Work

@@ -3,10 +3,10 @@ package share
 import (
 	"fmt"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
@@ -50,7 +50,7 @@ func additionsPassTogether() {
 }
 
 func additionsWaitForTheirLevel() {
-	p := newCluster(twopc.SumsLevel - 1).newClient()
+	p := newCluster(feature.Sums - 1).newClient()
 	a, b := p.order(0, "a"), p.order(0, "b")
 	p.settle()
 	expect(p.done[a].Blocked && p.done[b].Blocked, "they are not sent back")

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
@@ -165,7 +166,7 @@ func (c *cluster) newClient(change ...func(*Config)) *client {
 
 // start returns a cluster of the newest level with one client.
 func start(change ...func(*Config)) (*cluster, *client) {
-	c := newCluster(participant.NewestLevel)
+	c := newCluster(feature.Newest)
 	return c, c.newClient(change...)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
@@ -89,7 +90,7 @@ func (s *diagnosis) ofShard() admin.Problem {
 		p.Logged = true
 	case s.UnknownLevel != 0:
 		p = s.problem(admin.CauseFeatureLevel, admin.Failure, "the shard uses feature level %d, and this version of anode knows only levels up to %d: the replica does not "+
-			"take part; start a newer version on this node", s.UnknownLevel, participant.NewestLevel)
+			"take part; start a newer version on this node", s.UnknownLevel, feature.Newest)
 	case status == paxos.Forming:
 		p = s.problem(admin.CauseForming, admin.Passing, "forming: a new shard serves when all of its members run")
 		if len(missing) > 0 {
@@ -223,8 +224,8 @@ func (s *diagnosis) ofClock() admin.Problem {
 		return admin.Problem{}
 	}
 	effects := "reads of the past (--stale) are refused, and commit times and stamps are no times of day"
-	if s.Clock.Level < participant.SteadyLevel {
-		effects = fmt.Sprintf("no time to live begins to count (feature level %d mends that), %s", participant.SteadyLevel, effects)
+	if s.Clock.Level < feature.Disks {
+		effects = fmt.Sprintf("no time to live begins to count (feature level %d mends that), %s", feature.Disks, effects)
 	}
 	until := time.Unix(0, int64(s.Clock.Time)).UTC().Truncate(time.Second).Add(time.Second)
 	p := s.problem(admin.CauseClockAhead, admin.Warning, "the shard's clock is ahead of the clocks of its nodes until %s, because most clocks of this or "+

@@ -3,9 +3,9 @@ package coordinator
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 // Some transactions have to wait for a shard that is down: a Submit, a commit that the shard has
@@ -13,7 +13,7 @@ import (
 // client soon reaches its limits at all other shards. So it is set aside: it goes on, but the mark
 // passes it. No participant may forget it because of that:
 //
-//   - One that has answered from its disks, at [twopc.UnfinishedLevel], learns from each later
+//   - One that has answered from its disks, at [feature.Whole], learns from each later
 //     request that the mark says nothing about it. It keeps a commit until the other participants
 //     have it, as for a client that has died. It keeps an abort until the client has finished.
 //   - Any other one is blocked: it gets no new transaction, and so does not learn of the mark.
@@ -103,7 +103,7 @@ func (t *transaction) blockedBy() (Cause, bool) {
 
 // noteLevel takes a final answer. If it is about several shards, no power cut takes its level.
 func (p *participant) noteLevel(r *txn.TxnReply) {
-	if p.keeps || r.Level < twopc.UnfinishedLevel || len(p.transaction.participants) == 1 {
+	if p.keeps || r.Level < feature.Whole || len(p.transaction.participants) == 1 {
 		return
 	}
 	if p.keeps = true; p.transaction.aside {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -20,7 +21,7 @@ func TestWritesPassAShardThatIsDown(t *testing.T) {
 }
 
 func playOutages(t *testing.T) string {
-	for _, level := range []wire.Level{twopc.UnfinishedLevel, twopc.UnfinishedLevel - 1} {
+	for _, level := range []wire.Level{feature.Whole, feature.Whole - 1} {
 		for _, stuck := range [][]int{{2}, {0, 2}} {
 			for _, later := range [][]int{{0}, {0, 1}} {
 				for packets := range 2 * len(stuck) {
@@ -36,7 +37,7 @@ func playOutages(t *testing.T) string {
 
 // returnAlone lets a transaction reach neither of its shards. Only the second one returns.
 func returnAlone(t *testing.T) string {
-	o := newOutage(t, twopc.UnfinishedLevel)
+	o := newOutage(t, feature.Whole)
 	o.loses = func(*packet) bool { return true }
 	o.write("stuck", 0, 1)
 	o.pass(stuckAfter)
@@ -88,7 +89,7 @@ func (o outage) goOn() string {
 // keepWriting fills the client with cancelled transactions.
 func keepWriting(t *testing.T) string {
 	for _, shards := range [][]int{{2}, {0, 2}} {
-		o := newOutage(t, twopc.UnfinishedLevel)
+		o := newOutage(t, feature.Whole)
 		o.loses, o.client.c.cfg.MaxOpen = lastShardDown, outageLimit
 		for i := range 2 * outageLimit {
 			o.write(fmt.Sprint("stuck", i), shards...)
@@ -105,7 +106,7 @@ func keepWriting(t *testing.T) string {
 
 // exceedSpan sets a transaction aside at each shard in turn.
 func exceedSpan(t *testing.T) string {
-	o := newOutage(t, twopc.UnfinishedLevel)
+	o := newOutage(t, feature.Whole)
 	c := o.client.c
 	o.loses, c.cfg.MaxOpen, c.cfg.MaxSpan = func(*packet) bool { return true }, 1, 1
 	for shard := range 3 {
@@ -120,7 +121,7 @@ func exceedSpan(t *testing.T) string {
 
 // returnWithLoss lets a shard return without its data, so that only the other one has the outcome.
 func returnWithLoss(t *testing.T) string {
-	o := newOutage(t, twopc.UnfinishedLevel)
+	o := newOutage(t, feature.Whole)
 	o.loses = lastShardDown
 	id := o.write("stuck", 0, 2).ID
 	if wrong := o.goOn(); wrong != "" {
@@ -143,7 +144,7 @@ func returnWithLoss(t *testing.T) string {
 
 // repeatVote lets a vote arrive only as the report that a read waits.
 func repeatVote(t *testing.T) string {
-	o := newOutage(t, twopc.UnfinishedLevel)
+	o := newOutage(t, feature.Whole)
 	o.loses = lastShardDown
 	o.write("oldest", 0, 2) // it gets the reminders, whose answers are votes
 	o.loses = func(p *packet) bool {
@@ -227,7 +228,7 @@ func playOutage(t *testing.T, level wire.Level, stuck, later []int, packets int)
 	first := o.write("stuck", stuck...)
 	o.pass(stuckAfter + wire.Second)
 	for i := range 3 * outageLimit {
-		if done := o.write("later", later...); done.Result != ResultCommitted && (level >= twopc.UnfinishedLevel || len(stuck) == 1) {
+		if done := o.write("later", later...); done.Result != ResultCommitted && (level >= feature.Whole || len(stuck) == 1) {
 			return fmt.Sprintf("write %d: %v, %v", i, done.Result, done.Cause)
 		}
 	}

@@ -165,16 +165,16 @@ func (c *Coordinator) proceed(now wire.Time, t *transaction) {
 // or is merged for a shard that would not keep its parts.
 func (t *transaction) unsupported() bool {
 	return slices.ContainsFunc(t.participants, func(p participant) bool {
-		if t.merged && p.group.level < twopc.PartsLevel {
+		if t.merged && p.group.level < feature.Parts {
 			return true
 		}
-		if p.group.level < twopc.CounterExpiryLevel && p.work.HasExpiringAddition() {
+		if p.group.level < feature.Whole && p.work.HasExpiringAddition() {
 			return true
 		}
 		if p.group.level < feature.HotKeys && slices.ContainsFunc(p.work.Writes, hasBoundsOrIsStrict) {
 			return true
 		}
-		return p.group.level < twopc.OperationsLevel && p.work.HasOperations()
+		return p.group.level < feature.Operations && p.work.HasOperations()
 	})
 }
 
@@ -183,7 +183,7 @@ func hasBoundsOrIsStrict(w txn.Write) bool { return w.Op == txn.OpAddWithin || w
 // withoutExpiry returns a group that is too old for an expiry or a reserved key of t, or nil.
 func (t *transaction) withoutExpiry() *group {
 	for i := range t.participants {
-		if p := &t.participants[i]; p.group.level < twopc.ExpiryLevel && (p.work.HasExpiry() || p.work.HasReservedKeys()) {
+		if p := &t.participants[i]; p.group.level < feature.Expiry && (p.work.HasExpiry() || p.work.HasReservedKeys()) {
 			return p.group
 		}
 	}

@@ -5,10 +5,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 // Slots move between shards. An operation uses the layout that is in force when it begins, and each
@@ -163,7 +163,7 @@ func (c *Coordinator) refusedVersion(now wire.Time, g wire.GroupID, version wire
 // refusedByLog reports whether a no is about the version. Every other one names a key, or the start
 // of a range. It comes if the slots have changed after the leader had admitted the transaction.
 func (c *Coordinator) refusedByLog(p *participant, r *txn.TxnReply) bool {
-	return r.Status == txn.StatusNo && len(r.Key) == 0 && r.Failure == 0 && !p.scansFromStart && c.moves.followed && r.Level >= twopc.SlotsLevel
+	return r.Status == txn.StatusNo && len(r.Key) == 0 && r.Failure == 0 && !p.scansFromStart && c.moves.followed && r.Level >= feature.Slots
 }
 
 // completeOrSuspend completes an operation that a shard may have rejected because of its version.

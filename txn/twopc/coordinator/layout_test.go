@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/test/mutant"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
@@ -49,7 +50,7 @@ func (m *mover) refuse(g wire.GroupID, kind wire.Kind, id txn.ID) {
 }
 
 func (m *mover) answer(g wire.GroupID, id txn.ID, status txn.Status) {
-	m.Step(m.now, Target{Group: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: status, Level: twopc.SlotsLevel}))
+	m.Step(m.now, Target{Group: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: status, Level: feature.Slots}))
 }
 
 // expect makes a turn. "Read2@9" is a read for shard 2 that names version 9, "ask" a question for

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -186,12 +187,9 @@ func (q *txnQueue) stuck(now wire.Time, after wire.Duration) bool {
 	return now.Sub(t.begun) >= after
 }
 
-// LargeLevel is the feature level that work beyond the basic limits of package txn needs.
-const LargeLevel = twopc.LargeLevel
-
 // maxBody bounds a request to a group. Nodes of older versions cannot receive the largest ones.
 func (cfg *Config) maxBody(g *group) int {
-	if g.level < LargeLevel {
+	if g.level < feature.Large {
 		return min(cfg.MaxBody, txn.BasicCommandBytes-1)
 	}
 	return cfg.MaxBody

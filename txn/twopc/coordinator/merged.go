@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 // CanMerge reports whether a group, by its last answer, takes merged transactions.
-func (c *Coordinator) CanMerge(g wire.GroupID) bool { return c.Level(g) >= twopc.PartsLevel }
+func (c *Coordinator) CanMerge(g wire.GroupID) bool { return c.Level(g) >= feature.Parts }
 
 // CommitMerged commits the transactions of several callers as one, see [txn.Parts]. The index in
 // works is the number of the part. There must be a write, no range, no empty key, and no key that
@@ -34,7 +34,7 @@ func (c *Coordinator) MayMergeSums(now wire.Time, work *txn.Work) bool {
 		if _, down := c.Down(now, ClassWrite, p.Group); down {
 			return true
 		}
-		return c.unusable(p.Group) || c.Level(p.Group) < twopc.SumsLevel || !c.group(p.Group).ready(now, c.cfg.SessionIdle, false)
+		return c.unusable(p.Group) || c.Level(p.Group) < feature.Sums || !c.group(p.Group).ready(now, c.cfg.SessionIdle, false)
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -26,7 +27,7 @@ func mergingAt(t *testing.T, levels ...wire.Level) (c *Coordinator, keys [2][]st
 }
 
 func merging(t *testing.T) (*Coordinator, [2][]string) {
-	return mergingAt(t, twopc.PartsLevel, twopc.PartsLevel)
+	return mergingAt(t, feature.Parts, feature.Parts)
 }
 
 // numbered describes what a request does, and the parts of its writes.
@@ -73,7 +74,7 @@ func numbersWrongly(t *testing.T) string {
 
 // One shard would show the parts, and the other one the whole.
 func mergesForAnOldShard(t *testing.T) string {
-	c, k := mergingAt(t, twopc.PartsLevel, twopc.PartsLevel-1)
+	c, k := mergingAt(t, feature.Parts, feature.Parts-1)
 	c.CommitMerged(0, 1, []txn.Work{putWork(k[0][0], k[1][0]), putWork(k[0][1], k[1][1])})
 	if r := c.Ready(); !c.CanMerge(0) || c.CanMerge(1) || len(r.Send) > 0 || len(r.Done) != 1 || r.Done[0].Result != ResultUnsupported {
 		return fmt.Sprintf("%+v", r)

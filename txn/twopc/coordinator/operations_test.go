@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 func addWork(keys ...string) (w txn.Work) {
@@ -26,7 +26,7 @@ func TestOperationsAreSentOnlyToShardsThatKnowThem(t *testing.T) {
 	}
 	c.Commit(0, 2, putWork(keys...))
 	for g := range wire.GroupID(2) {
-		c.Step(0, Target{Group: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: txn.StatusYes, Level: twopc.OperationsLevel}))
+		c.Step(0, Target{Group: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: txn.StatusYes, Level: feature.Operations}))
 	}
 	c.Ready()
 	c.Commit(0, 3, addWork(keys...))
@@ -41,7 +41,7 @@ func TestSums(t *testing.T) {
 	for _, recovered := range []bool{false, true} {
 		c, keys := early(t)
 		for _, g := range c.groups {
-			g.level = twopc.OperationsLevel
+			g.level = feature.Operations
 		}
 		c.Commit(0, 1, addWork(keys...))
 		reply := func(g wire.GroupID, status txn.Status) {
@@ -66,7 +66,7 @@ func TestSums(t *testing.T) {
 // An operation that fails is no conflict: to repeat it does not help.
 func TestFailedOperation(t *testing.T) {
 	c, keys := early(t)
-	c.groups[0].level = twopc.OperationsLevel
+	c.groups[0].level = feature.Operations
 	c.Commit(0, 1, addWork(keys[0]))
 	c.Step(0, Target{}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: txn.StatusNo, Key: []byte(keys[0]), Failure: txn.FailureNumber}))
 	if done := wantDone(t, c, 1, ResultFailed); done.Failure != txn.FailureNumber || string(done.Key) != keys[0] {

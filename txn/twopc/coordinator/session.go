@@ -8,7 +8,6 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 // group is what the coordinator knows about one group, above all the client's session there.
@@ -66,12 +65,6 @@ func (c *Coordinator) group(id wire.GroupID) *group {
 	}
 	return g
 }
-
-// These feature levels are part of the coordinator's interface.
-const (
-	FirstLevel  = twopc.FirstLevel
-	ExpiryLevel = twopc.ExpiryLevel
-)
 
 // Level returns the feature level that a group has last reported. [Coordinator.Moment] makes it
 // report again.

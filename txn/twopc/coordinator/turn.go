@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 // openTurn is a turn that this client has, or waits for.
@@ -71,7 +71,7 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 		}
 		req := c.addRequest(t.asking, wire.KindRead, p.Group)
 		body := txn.ReadRequest{Nonce: req.nonce, Ownership: req.version, Purpose: r.Purpose, Turn: r.Rank, Stable: p.Stable, Written: p.Written}
-		if body.ForUpdate = true; c.group(p.Group).level < twopc.TurnsLevel {
+		if body.ForUpdate = true; c.group(p.Group).level < feature.Turns {
 			body.Stable, body.Written = p.Stable.Coarsen(turn.FewSpans), p.Written.Coarsen(turn.FewSpans)
 		}
 		body.Keys = r.Reads

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -57,7 +58,7 @@ func repeatsLaterLevel(t *testing.T) bool {
 	o := newOne(t)
 	o.status(wire.KindPrepare, prepare(1, writes("k")))
 	voted := o.s.Level()
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: twopc.UnfinishedLevel})))
+	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Whole})))
 	o.send(wire.KindSubmit, submit(2, writes("k")))
 	return o.awaitedLevel != voted
 }

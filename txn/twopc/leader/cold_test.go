@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 var coldScenarios = []struct {
@@ -47,7 +47,7 @@ func (p *powerCut) follow() {
 
 // Only a cold start at the level goes on without the other shards.
 func asksOnlyInDoubt() string {
-	for _, level := range []wire.Level{participant.WholeLevel - 1, participant.WholeLevel} {
+	for _, level := range []wire.Level{feature.Whole - 1, feature.Whole} {
 		for _, cold := range []bool{false, true} {
 			p := newPowerCutAt(1, level)
 			p.play()
@@ -59,7 +59,7 @@ func asksOnlyInDoubt() string {
 			restore(wire.Generation(1).Base()+1, nil)
 			p.follow()
 			s.Lead(p.now, 1)
-			if p.run(); (s.role == leading) != (cold && level == participant.WholeLevel) {
+			if p.run(); (s.role == leading) != (cold && level == feature.Whole) {
 				return fmt.Sprintf("level %d, cold %t: role %d", level, cold, s.role)
 			}
 		}
@@ -69,24 +69,24 @@ func asksOnlyInDoubt() string {
 
 // The last shard is upgraded late, and its disks lag.
 func wholeLevelWaitsForAll() string {
-	p := newPowerCutAt(1, participant.DiskLevel-1)
+	p := newPowerCutAt(1, feature.Disks-1)
 	p.follow()
 	first, last := p.shards[0], p.shards[len(p.shards)-1]
 	for _, s := range p.shards {
 		if s.Lead(p.now, 1); s != last {
-			s.SetLevel(participant.WholeLevel)
+			s.SetLevel(feature.Whole)
 		}
 	}
-	if p.run(); first.state.Level() != participant.WholeLevel-1 {
+	if p.run(); first.state.Level() != feature.Whole-1 {
 		return fmt.Sprintf("level %d beside a shard whose votes wait for no disk", first.state.Level())
 	}
 	last.SetDiskOp(last.state.Applied())
-	last.SetLevel(participant.DiskLevel)
-	if p.run(); first.state.Level() != participant.WholeLevel-1 {
+	last.SetLevel(feature.Disks)
+	if p.run(); first.state.Level() != feature.Whole-1 {
 		return fmt.Sprintf("level %d beside a shard whose earlier votes may be on no disk", first.state.Level())
 	}
 	last.SetDiskOp(last.state.Applied())
-	if p.run(); first.state.Level() != participant.WholeLevel {
+	if p.run(); first.state.Level() != feature.Whole {
 		return fmt.Sprintf("level %d after the upgrade", first.state.Level())
 	}
 	return ""
@@ -94,13 +94,13 @@ func wholeLevelWaitsForAll() string {
 
 // A shard that may still roll back keeps the others below the level.
 func levelIsNotToldBeforeRollback() string {
-	p := newPowerCutAt(1, participant.WholeLevel-1)
+	p := newPowerCutAt(1, feature.Whole-1)
 	p.play()
 	p.shards[1].begin(txn.Timestamp(p.now), 1)
 	p.follow()
 	asks, asked := p.shards[0], p.shards[1]
 	asks.Lead(p.now, 1)
-	asks.SetLevel(participant.WholeLevel)
+	asks.SetLevel(feature.Whole)
 	asked.Lead(p.now, 1)
 	if p.run(); asked.role != rollingBack || asks.levels.Next != asked.id {
 		return fmt.Sprintf("shard 1 has role %d, and the poll is at %v", asked.role, asks.levels.Next)

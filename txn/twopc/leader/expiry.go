@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -30,7 +31,7 @@ func (l *Leader) sweep() bool {
 	if at, ok := l.sweepDeadline(); !ok || at > l.now {
 		return false
 	}
-	work, spared := l.order.PlanSweep(l.now, l.wall(), l.state.Level() >= twopc.TurnsLevel)
+	work, spared := l.order.PlanSweep(l.now, l.wall(), l.state.Level() >= feature.Turns)
 	if work == nil {
 		return true
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -25,7 +26,7 @@ func expiring(at txn.Timestamp, keys ...string) txn.Work {
 // newExpiring returns a leader with the key k. Its wall clock equals its boot-time clock.
 func newExpiring(t *testing.T) *one {
 	o := newEarly(t)
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: twopc.ExpiryLevel})))
+	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Expiry})))
 	o.want(o.status(wire.KindSubmit, submit(1, expiring(due, "k"))), txn.StatusCommitted, "k")
 	return o
 }
@@ -172,7 +173,7 @@ func TestManyKeysExpireInSeveralSweeps(t *testing.T) {
 
 func TestExpiryIsRefusedBelowItsLevel(t *testing.T) {
 	o := newOne(t)
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: twopc.ExpiryLevel - 1})))
+	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Expiry - 1})))
 	if why := o.refusal(o.do(wire.KindSubmit, submit(1, expiring(due, "k")))); why.Reason != txn.ReasonMalformed {
 		t.Errorf("%+v", why)
 	}

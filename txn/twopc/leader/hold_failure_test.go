@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -20,7 +21,7 @@ func (o *one) doomed() (stale, condition txn.Work) {
 
 func failedProposalsWait(t *testing.T) string {
 	o := behindDisks(t)
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: twopc.OperationsLevel})))
+	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Operations})))
 	stale, condition := o.doomed()
 	o.log(append([]byte{byte(wire.KindResolve)}, resolveHere(3)...))
 	for i, work := range []txn.Work{stale, condition, writes("k")} {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -24,7 +25,7 @@ func manyDeletes(n int) (w txn.Work) {
 
 func TestLargeWorkNeedsItsLevel(t *testing.T) {
 	o := newOne(t)
-	o.raiseTo(twopc.LargeLevel - 1)
+	o.raiseTo(feature.Large - 1)
 	longer := txn.Work{Writes: []txn.Write{{Key: []byte("k"), Op: txn.OpAppend, Value: []byte("v")}}}
 	o.want(o.status(wire.KindSubmit, submit(1, large("k"))), txn.StatusCommitted, "put")
 	o.want(o.status(wire.KindSubmit, submit(2, longer)), txn.StatusNo, "append")
@@ -34,14 +35,14 @@ func TestLargeWorkNeedsItsLevel(t *testing.T) {
 	if f := o.refusal(o.replies[0]); f.Reason != txn.ReasonTooLarge || !strings.Contains(f.Detail, "16384 before feature level 11") {
 		t.Errorf("%+v", f)
 	}
-	o.raiseTo(twopc.LargeLevel)
+	o.raiseTo(feature.Large)
 	o.want(o.status(wire.KindSubmit, submit(3, longer)), txn.StatusCommitted, "append")
 	o.want(o.status(wire.KindSubmit, many), txn.StatusCommitted, "deletes")
 }
 
 func TestSilenceLastsUntilTheCommit(t *testing.T) {
 	o := newOne(t)
-	o.raiseTo(twopc.LargeLevel)
+	o.raiseTo(feature.Large)
 	o.want(o.status(wire.KindPrepare, prepare(1, large("usual"))), txn.StatusYes, "prepare")
 	if o.Silence() > 0 {
 		t.Error("silence for usual work")
@@ -62,7 +63,7 @@ func TestSilenceLastsUntilTheCommit(t *testing.T) {
 
 func TestOnlyNewLargeRequestsAreRefusedUnread(t *testing.T) {
 	o := newOne(t)
-	o.raiseTo(twopc.LargeLevel)
+	o.raiseTo(feature.Large)
 	value := make([]byte, txn.MaxValueBytes)
 	work := txn.Work{Writes: []txn.Write{{Key: []byte("a"), Value: value}, {Key: []byte("b"), Value: value}}}
 	o.want(o.status(wire.KindSubmit, submit(1, work)), txn.StatusCommitted, "with room")
@@ -78,7 +79,7 @@ func TestOnlyNewLargeRequestsAreRefusedUnread(t *testing.T) {
 
 func TestLargeDeletesNeedSpareMemory(t *testing.T) {
 	o := newOne(t)
-	o.raiseTo(twopc.LargeLevel)
+	o.raiseTo(feature.Large)
 	full := txn.Work{Writes: []txn.Write{{Key: []byte("FULL"), Value: make([]byte, txn.MaxValueBytes)}}}
 	o.want(o.status(wire.KindSubmit, submit(1, full)), txn.StatusCommitted, "put")
 	o.SetMemory(txn.MaxValueBytes, "n2")
@@ -114,7 +115,7 @@ func TestLargeValidationsAreRefusedUnread(t *testing.T) {
 
 func TestSmallWorkBehindLargeWork(t *testing.T) {
 	o := newOne(t)
-	o.raiseTo(twopc.LargeLevel)
+	o.raiseTo(feature.Large)
 	o.want(o.status(wire.KindPrepare, prepare(1, manyDeletes(20_000))), txn.StatusYes, "prepare")
 	locked, free := writes("k"), writes("FREE")
 	if !o.state.BlockedByOwn(tid(2), &locked) || o.state.BlockedByOwn(tid(2), &free) {

@@ -3,6 +3,7 @@ package leader
 import (
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -25,7 +26,7 @@ func TestTheLeaderRaisesTheLevel(t *testing.T) {
 	turn("a follower", 7, 0)
 	o.Lead(0, 3)
 	turn("not all members are known", 0, 0)
-	turn("all know the present level", participant.FirstLevel, 0)
+	turn("all know the present level", feature.First, 0)
 	turn("all know a new one", 7, 1)
 	turn("it is proposed already", 7, 0)
 	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: 7})))
@@ -43,6 +44,6 @@ func TestOperationsAreRefusedBelowTheirLevel(t *testing.T) {
 	if why := o.refusal(o.do(wire.KindSubmit, submit(1, add))); why.Reason != txn.ReasonMalformed || o.record(1) != nil {
 		t.Errorf("%+v", why)
 	}
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: twopc.OperationsLevel})))
+	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Operations})))
 	o.want(o.status(wire.KindSubmit, submit(1, add)), txn.StatusCommitted, "at its level")
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -16,7 +17,7 @@ import (
 func TestADeleteMakesRoom(t *testing.T) {
 	for _, free := range []int64{0, 5 << 19} {
 		o := newOne(t)
-		o.raiseTo(twopc.LargeLevel)
+		o.raiseTo(feature.Large)
 		o.want(o.status(wire.KindSubmit, submit(1, large("k"))), txn.StatusCommitted, "put")
 		o.SetMemory(o.s.Memory()+free, "n2")
 		o.want(o.status(wire.KindSubmit, submit(2, deletes("k"))), txn.StatusCommitted, "delete")
@@ -135,7 +136,7 @@ func appends(key string, bytes int) txn.Work {
 // nearlyFull returns a shard with the data of some work, and so many free bytes.
 func nearlyFull(t *testing.T, work txn.Work, free int64) *one {
 	o := keeper(t, defaultRetention, defaultGarbageBytes)
-	o.raiseTo(twopc.LargeLevel)
+	o.raiseTo(feature.Large)
 	o.write(work)
 	o.SetMemory(o.s.Memory()+free, "n")
 	return o

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -18,12 +19,12 @@ func misjudgesParts(t *testing.T) string {
 		parts   txn.Parts
 		refused bool
 	}{
-		{twopc.PartsLevel - 1, nil, false},
-		{twopc.PartsLevel - 1, txn.Parts{0, 1}, true},
-		{twopc.PartsLevel, txn.Parts{0, 1}, false},
-		{twopc.PartsLevel, txn.Parts{1, 0}, true},
-		{twopc.PartsLevel, txn.Parts{0}, true},
-		{twopc.PartsLevel, txn.Parts{0, 1, 2}, true},
+		{feature.Parts - 1, nil, false},
+		{feature.Parts - 1, txn.Parts{0, 1}, true},
+		{feature.Parts, txn.Parts{0, 1}, false},
+		{feature.Parts, txn.Parts{1, 0}, true},
+		{feature.Parts, txn.Parts{0}, true},
+		{feature.Parts, txn.Parts{0, 1, 2}, true},
 	} {
 		work, members := writes("a", "b"), []twopc.Member{{Group: 0, Session: 1}, {Group: 5, Session: 9}}
 		for kind, body := range map[wire.Kind]any{

@@ -5,11 +5,11 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/watches"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -177,7 +177,7 @@ func (u *users) checkSender(from sender, r *request, common wire.Level) *txn.Ref
 		return &txn.Refusal{Reason: txn.ReasonDenied, Detail: u.user(id).Denial("send a command of credential %v", named)}
 	case r.kind == wire.KindSetUser:
 		return u.checkRequest(from.Caller, common)
-	case id != 0 && u.state.Level() < twopc.UsersLevel: // it has begun again after a loss of data
+	case id != 0 && u.state.Level() < feature.Users: // it has begun again after a loss of data
 		return lacksRecord(id)
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -67,7 +68,7 @@ func newUnguarded(t failer) *guarded {
 }
 
 func (o *guarded) raise() {
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: twopc.UsersLevel})))
+	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Users})))
 }
 
 func newGuarded(t failer) *guarded {

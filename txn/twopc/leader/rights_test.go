@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/tapir"
@@ -207,7 +208,7 @@ var rightsScenarios = []struct {
 	{"users wait for their feature level", "spread-below-level", func(o *guarded) {
 		records := slices.Collect(o.node.table.All())
 		o = newUnguarded(o.t)
-		o.SetLevel(participant.FirstLevel)
+		o.SetLevel(feature.First)
 		o.node.learn(*records[0])
 		o.Tick(o.now)
 		o.takeReady()
@@ -218,7 +219,7 @@ var rightsScenarios = []struct {
 			o.expect("the text names the level", strings.Contains(o.refusal(r).Detail, "feature level 10"), true)
 		}
 		o.expect("both", o.heard(), malformed+", "+malformed)
-		o.SetLevel(twopc.UsersLevel)
+		o.SetLevel(feature.Users)
 		o.expect("while the level rises", o.as(root, wire.KindUsers, &rights.UsersRequest{Nonce: 2}), notReady)
 		o.expect("a user", o.as(billing, wire.KindOpenSession, &txn.OpenSession{Client: clientOf(billing), First: 1, Credential: billing, Salt: 9}), notReady)
 	}},

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/rollback"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -60,7 +61,7 @@ type transfer struct {
 	applied int
 }
 
-func newPowerCut(seed int64) *powerCut { return newPowerCutAt(seed, participant.NewestLevel) }
+func newPowerCut(seed int64) *powerCut { return newPowerCutAt(seed, feature.Newest) }
 
 func newPowerCutAt(seed int64, level wire.Level) *powerCut {
 	p := &powerCut{r: rand.New(rand.NewSource(seed)), now: 1 << 40, oldest: twopc.Never}

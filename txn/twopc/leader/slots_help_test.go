@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/internal/txn/slots"
@@ -73,7 +74,7 @@ func playMove(play func(*moving)) (wrong string) {
 	w.directory = directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Group{{Members: []string{"n"}}}})
 	w.a, w.b, w.c = w.newShard(0), w.newShard(1), w.newShard(2)
 	for _, s := range w.shards() {
-		s.log(wire.KindLevel, &twopc.Level{To: twopc.SlotsLevel})
+		s.log(wire.KindLevel, &twopc.Level{To: feature.Slots})
 		s.open()
 	}
 	play(w)

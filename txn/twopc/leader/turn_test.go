@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/test/mutant"
 	"github.com/anodekv/anode/internal/txn/concurrency"
 	"github.com/anodekv/anode/internal/txn/turn"
@@ -209,12 +210,12 @@ var turnStories = []story{
 		o.says(2, 0, false)
 	}},
 	{"a Sweep spares keys from its level on", "spares-at-old-level", func(t *testing.T) {
-		for _, level := range []wire.Level{twopc.TurnsLevel - 1, twopc.TurnsLevel} {
+		for _, level := range []wire.Level{feature.Turns - 1, feature.Turns} {
 			o := newOne(t)
 			o.raiseTo(level)
 			o.submitIn(0, 1, expiring(due, "a\xff", "b"))
 			o.logAt(due, participant.Encode(wire.KindSweep, enc(&twopc.Sweep{Until: due, Spared: string(enc(new(spansOf("a\xff"))))})))
-			see(!o.has("b") && o.has("a\xff") == (level == twopc.TurnsLevel), "all replicas delete the same keys")
+			see(!o.has("b") && o.has("a\xff") == (level == feature.Turns), "all replicas delete the same keys")
 		}
 	}},
 	{"a commit waits for them in its turn", "turn-waits-briefly", func(t *testing.T) {
@@ -298,7 +299,7 @@ var turnStories = []story{
 		}
 	}},
 	{"transactions that yield do not fill their session", "refusals-pile-up", func(t *testing.T) {
-		for level, records := range map[wire.Level]int{participant.NewestLevel: 1, twopc.SlotsLevel: 2} {
+		for level, records := range map[wire.Level]int{feature.Newest: 1, feature.Slots: 2} {
 			o := newOne(t)
 			o.raiseTo(level)
 			o.take(1, turn.ForRun, "a", "a")

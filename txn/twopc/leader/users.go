@@ -2,10 +2,10 @@ package leader
 
 import (
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -53,7 +53,7 @@ func (l *Leader) followUsers() {
 // spread proposes records that the node has and the shard lacks.
 func (u *users) spread(now wire.Time) (duties duty.List) {
 	all, own := u.ofNode(), u.state.Users()
-	if all.Digest() == own.Digest() || now < u.spreadAt || u.state.Level() < twopc.UsersLevel || u.inFlight.has(u.spreading) {
+	if all.Digest() == own.Digest() || now < u.spreadAt || u.state.Level() < feature.Users || u.inFlight.has(u.spreading) {
 		return nil
 	}
 	u.spreadAt = now.Add(spreadInterval)
@@ -92,12 +92,12 @@ func (u *users) checkRequest(from wire.Caller, common wire.Level) *txn.Refusal {
 	switch {
 	case from.Ticket.Clear():
 		return participant.Malformed("user records have secrets, and never travel in clear: set encryption to on or required on all nodes")
-	case level >= twopc.UsersLevel:
+	case level >= feature.Users:
 		return nil
 	}
 	why := participant.Malformed("users need feature level %d, and the shard is at level %d: "+
-		"upgrade and start all its nodes, and check feature-level in their config files", twopc.UsersLevel, level)
-	if common == 0 || common >= twopc.UsersLevel { // the level may be about to rise
+		"upgrade and start all its nodes, and check feature-level in their config files", feature.Users, level)
+	if common == 0 || common >= feature.Users { // the level may be about to rise
 		why.Reason = txn.ReasonNotReady
 	}
 	return why

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/watches"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -27,7 +28,7 @@ func (v validity) check(wall txn.Timestamp, from sender, r *request) *txn.Refusa
 	if bad == nil {
 		bad = v.checkLarge(r)
 	}
-	if bad != nil && v.state.Level() < participant.NewestLevel && v.predatesLoss(r.command) {
+	if bad != nil && v.state.Level() < feature.Newest && v.predatesLoss(r.command) {
 		return &txn.Refusal{Reason: txn.ReasonDataLoss, Detail: "the transaction is of a session from before the loss"}
 	}
 	return bad
@@ -49,14 +50,14 @@ func (v validity) predatesLoss(command participant.Command) bool {
 
 // checkRequest checks what only the leader can check. The log accepts these commands.
 func (v validity) checkRequest(wall txn.Timestamp, from sender, command participant.Command) *txn.Refusal {
-	if t, ok := command.(participant.Transaction); ok && v.state.Level() < twopc.OperationsLevel && t.Work().HasOperations() {
-		return participant.Malformed("the shard evaluates no operations before feature level %d", twopc.OperationsLevel)
+	if t, ok := command.(participant.Transaction); ok && v.state.Level() < feature.Operations && t.Work().HasOperations() {
+		return participant.Malformed("the shard evaluates no operations before feature level %d", feature.Operations)
 	}
-	if t, ok := command.(participant.Transaction); ok && v.state.Level() < twopc.ExpiryLevel && t.Work().HasExpiry() {
-		return participant.Malformed("no key expires before feature level %d", twopc.ExpiryLevel)
+	if t, ok := command.(participant.Transaction); ok && v.state.Level() < feature.Expiry && t.Work().HasExpiry() {
+		return participant.Malformed("no key expires before feature level %d", feature.Expiry)
 	}
-	if t, ok := command.(participant.Transaction); ok && v.state.Level() < twopc.CounterExpiryLevel && t.Work().HasExpiringAddition() {
-		return participant.Malformed("no addition has an expiry before feature level %d", twopc.CounterExpiryLevel)
+	if t, ok := command.(participant.Transaction); ok && v.state.Level() < feature.Whole && t.Work().HasExpiringAddition() {
+		return participant.Malformed("no addition has an expiry before feature level %d", feature.Whole)
 	}
 	if v.state.TooOldFor(command) {
 		return participant.Malformed("reserved keys, users or moves of slots need a higher feature level than the shard's, %d", v.state.Level())
@@ -83,8 +84,8 @@ func (v validity) checkRequest(wall txn.Timestamp, from sender, command particip
 func (v validity) checkTransaction(wall txn.Timestamp, work *txn.Work, parts txn.Parts, stamped bool, after txn.Timestamp) *txn.Refusal {
 	switch {
 	case len(parts) == 0:
-	case v.state.Level() < twopc.PartsLevel:
-		return participant.Malformed("the shard takes no merged transactions before feature level %d", twopc.PartsLevel)
+	case v.state.Level() < feature.Parts:
+		return participant.Malformed("the shard takes no merged transactions before feature level %d", feature.Parts)
 	case !parts.Fit(len(work.Writes)):
 		return participant.Malformed("a merged transaction needs one part number for each write, in ascending order")
 	}
@@ -114,8 +115,8 @@ func (v validity) checkGroups(members []twopc.Member) *txn.Refusal {
 func (v validity) checkLarge(r *request) *txn.Refusal {
 	switch err := participant.CheckBasic(r.command, len(r.bytes)); {
 	case err == nil:
-	case v.state.Level() < twopc.LargeLevel:
-		return participant.RefusalOf(fmt.Errorf("%w before feature level %d", err, twopc.LargeLevel))
+	case v.state.Level() < feature.Large:
+		return participant.RefusalOf(fmt.Errorf("%w before feature level %d", err, feature.Large))
 	case r.work() != nil:
 		var size txn.Size
 		size.Add(r.work())

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -20,7 +21,7 @@ func TestCommandsThatAreDecodedAheadApplyInOrder(t *testing.T) {
 	}
 	reserved := writes("\x00s\x00\x01k")
 	add(0, wire.KindSubmit, submit(1, reserved))
-	add(txn.StatusNone, wire.KindLevel, enc(&twopc.Level{To: NewestLevel}))
+	add(txn.StatusNone, wire.KindLevel, enc(&twopc.Level{To: feature.Newest}))
 	add(txn.StatusCommitted, wire.KindSubmit, submit(1, reserved))
 	for seq := uint64(2); len(entry) < 3*aheadCommands; seq++ {
 		var work txn.Work

@@ -5,6 +5,7 @@ import (
 	"math/rand"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -52,7 +53,7 @@ func TestHistorySharesLongValues(t *testing.T) {
 // The source has forgotten all of it when the snapshot is read.
 func TestSnapshotsCarryTheHistory(t *testing.T) {
 	o := newOne(t)
-	o.do(wire.KindLevel, enc(&twopc.Level{To: watchLevel}))
+	o.do(wire.KindLevel, enc(&twopc.Level{To: feature.Expiry}))
 	o.overwrite(30)
 	snapshot, to := o.Snapshot(), newState()
 	o.overwrite(200)
@@ -65,7 +66,7 @@ func TestSnapshotsCarryTheHistory(t *testing.T) {
 // An older version may be in the group. It knows no history, and no stamps in commands.
 func TestWatchesBelowTheirLevel(t *testing.T) {
 	o, to := newOne(t), newState()
-	o.do(wire.KindLevel, enc(&twopc.Level{To: watchLevel - 1}))
+	o.do(wire.KindLevel, enc(&twopc.Level{To: feature.Expiry - 1}))
 	o.do(wire.KindSubmit, enc(&txn.Submit{ID: tid(1), Session: 1, Work: writes("k"), After: 1000}))
 	to.Restore(copyOf(t, rand.New(rand.NewSource(1)), o.Snapshot(), to))
 	if h := to.history; o.clock > 1000 || h.Bytes() > 0 || h.Forgotten() != o.clock {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -16,7 +17,7 @@ func TestTheFirstAdditionSetsTheExpiry(t *testing.T) {
 }
 
 func wrongCounterExpiry(t *testing.T) string {
-	for level, want := range map[wire.Level]txn.Timestamp{twopc.CounterExpiryLevel - 1: 0, twopc.CounterExpiryLevel: 7e9} {
+	for level, want := range map[wire.Level]txn.Timestamp{feature.Whole - 1: 0, feature.Whole: 7e9} {
 		o, merged := newOne(t), join(add("n", 1), add("n", 2))
 		o.log(Encode(wire.KindLevel, enc(&twopc.Level{To: level})))
 		merged.Writes[0].Expiry, merged.Writes[1].Expiry = 7e9, 8e9

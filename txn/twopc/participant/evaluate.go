@@ -6,7 +6,6 @@ import (
 
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 // evaluated is what the operations of a transaction come to: writes that only set keys, and the
@@ -38,24 +37,24 @@ func (s *State) validate(t Transaction, work *txn.Work, parts txn.Parts, r *reco
 // evaluate evaluates the operations of a transaction in the present state. No other transaction may
 // have locked their keys. Below the level of operations all writes only set keys.
 func (r *Reader) evaluate(work *txn.Work, parts txn.Parts) evaluated {
-	if r.level < expiryLevel && work.HasExpiry() {
+	if r.level < feature.Expiry && work.HasExpiry() {
 		work = withoutExpiry(work) // leaders refuse it, but a merge does not
 	}
-	if r.level < operationsLevel || !work.HasOperations() {
+	if r.level < feature.Operations || !work.HasOperations() {
 		return evaluated{writes: work.Writes}
 	}
 	maxValue, maxValues := txn.MaxValueBytes, txn.MaxTransactionBytes
-	if r.level < twopc.LargeLevel {
+	if r.level < feature.Large {
 		maxValue, maxValues = txn.BasicValueBytes, txn.BasicTransactionBytes
 	}
 	e, size := evaluated{writes: slices.Clone(work.Writes)}, 0
 	var sums map[string]*txn.Write // of the earlier parts
-	if r.level >= twopc.SumsLevel && r.partsOf(parts, work.Writes) != nil {
+	if r.level >= feature.Sums && r.partsOf(parts, work.Writes) != nil {
 		sums = map[string]*txn.Write{}
 	}
 	for i := range e.writes {
 		w := &e.writes[i]
-		if w.Op == txn.OpAdd && r.level < twopc.CounterExpiryLevel {
+		if w.Op == txn.OpAdd && r.level < feature.Whole {
 			w.Expiry = 0
 		}
 		if w.Op >= txn.OpAddWithin && r.level < feature.HotKeys {

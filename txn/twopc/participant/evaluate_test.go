@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -12,7 +13,7 @@ import (
 // newestOne is newOne at the newest feature level.
 func newestOne(t failer) *one {
 	o := newOne(t)
-	o.log(Encode(wire.KindLevel, enc(&twopc.Level{To: NewestLevel})))
+	o.log(Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Newest})))
 	return o
 }
 
@@ -113,7 +114,7 @@ func TestOperationsNeedTheirLevel(t *testing.T) {
 
 func evaluatesBelowItsLevel(t *testing.T) bool {
 	o := newOne(t)
-	o.log(Encode(wire.KindLevel, enc(&twopc.Level{To: operationsLevel - 1})))
+	o.log(Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Operations - 1})))
 	o.do(wire.KindSubmit, submit(1, add("n", 5)))
 	o.do(wire.KindSubmit, submit(2, add("n", 5)))
 	return string(o.Value([]byte("n")).Value) != "5"

@@ -3,6 +3,7 @@ package participant
 import (
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -159,7 +160,7 @@ func afterPowerCut(t failer) *one {
 	at := func(time txn.Timestamp, kind wire.Kind, body []byte) {
 		o.Apply(o.Applied()+1, time, [][]byte{Encode(kind, body)}, nil)
 	}
-	at(10, wire.KindLevel, enc(&twopc.Level{To: rollbackLevel}))
+	at(10, wire.KindLevel, enc(&twopc.Level{To: feature.Rollback}))
 	at(100, wire.KindSubmit, submit(1, writes("1", "both")))
 	at(200, wire.KindPrepare, prepare(2, writes("2")))
 	at(250, wire.KindPrepare, prepare(3, writes("3")))
@@ -216,7 +217,7 @@ func TestAnEndingDoesNotChange(t *testing.T) {
 // them, and the other shards learn that a vote is there. What was lost may have had their times.
 func TestAGenerationBeginsWithMergedProposals(t *testing.T) {
 	o := newOne(t)
-	o.do(wire.KindLevel, enc(&twopc.Level{To: rollbackLevel}))
+	o.do(wire.KindLevel, enc(&twopc.Level{To: feature.Rollback}))
 	o.Apply(o.Applied()+1, 100, [][]byte{Encode(wire.KindSubmit, submit(1, writes("1")))}, nil)
 	op := wire.Generation(1).Base() + 1
 	o.RestoreCopy(op, [][]byte{
@@ -273,7 +274,7 @@ func TestRecentCommitsAreForgotten(t *testing.T) {
 	if _, ok := o.Committed(tid(1)); ok {
 		t.Error("remembered at the first level")
 	}
-	o.do(wire.KindLevel, enc(&twopc.Level{To: rollbackLevel}))
+	o.do(wire.KindLevel, enc(&twopc.Level{To: feature.Rollback}))
 	commitAt(2, 100)
 	commitAt(3, 100+recentTime)
 	commitAt(4, 200+recentTime)

@@ -1,6 +1,7 @@
 package participant
 
 import (
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/cespare/xxhash/v2"
 	"github.com/zeebo/xxh3"
@@ -14,7 +15,7 @@ func HashCommand(b []byte) uint64 {
 	return xxhash.Sum64(b)
 }
 
-// commandHash tells a repeated command from another one with the same ID. Below xxh3Level, the
+// commandHash tells a repeated command from another one with the same ID. Below feature.XXH3, the
 // record of a large command has its XXH64. The feature level can rise after a command was decoded,
 // and before it is repeated. So a large command must be able to give both hashes.
 type commandHash struct {
@@ -31,7 +32,7 @@ func newCommandHash(b []byte, sum uint64) commandHash {
 
 // forRecord returns the hash for a new record of a shard.
 func (h commandHash) forRecord(of *Reader) uint64 {
-	if h.large != nil && of.level < xxh3Level {
+	if h.large != nil && of.level < feature.XXH3 {
 		return xxhash.Sum64(h.large)
 	}
 	return h.sum

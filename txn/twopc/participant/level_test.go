@@ -3,6 +3,7 @@ package participant
 import (
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc"
 )
@@ -10,7 +11,7 @@ import (
 // The feature level of a shard only rises, and is a part of its state.
 func TestTheLevelOnlyRises(t *testing.T) {
 	o, other := newOne(t), newOne(t)
-	if o.Level() != FirstLevel {
+	if o.Level() != feature.First {
 		t.Errorf("a shard begins at level %d", o.Level())
 	}
 	for _, to := range []wire.Level{3, 2, 3} {

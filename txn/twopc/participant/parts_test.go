@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -69,25 +70,25 @@ func (s *partsScenario) wrong(t *testing.T) string {
 
 var partsScenarios = []partsScenario{
 	{"at one shard", "parts-share-a-stamp", shownApart, func(t *testing.T) *one {
-		o := oneAt(t, partsLevel)
+		o := oneAt(t, feature.Parts)
 		o.do(wire.KindSubmit, mergedSubmit(mergedParts))
 		return o
 	}},
 	{"the memory of the log is reused before the commit", "parts-in-log", shownApart, func(t *testing.T) *one {
-		o, command := oneAt(t, partsLevel), Encode(wire.KindPrepare, mergedPrepare(mergedParts))
+		o, command := oneAt(t, feature.Parts), Encode(wire.KindPrepare, mergedPrepare(mergedParts))
 		o.log(command)
 		clear(command)
 		o.do(wire.KindCommit, commit(1))
 		return o
 	}},
 	{"transaction recovery commits it", "parts-lost-at-commit", shownApart, func(t *testing.T) *one {
-		o := oneAt(t, partsLevel)
+		o := oneAt(t, feature.Parts)
 		o.do(wire.KindPrepare, mergedPrepare(mergedParts))
 		o.do(wire.KindSettle, enc(&twopc.Settle{ID: tid(1), Commit: true}))
 		return o
 	}},
 	{"snapshots before and after the commit", "snapshot-without-parts", shownApart, func(t *testing.T) *one {
-		o := oneAt(t, partsLevel)
+		o := oneAt(t, feature.Parts)
 		o.do(wire.KindPrepare, mergedPrepare(mergedParts))
 		o = restored(t, o)
 		o.do(wire.KindCommit, commit(1))
@@ -95,24 +96,24 @@ var partsScenarios = []partsScenario{
 	}},
 	// An older version may be in the group, and all replicas must show the same stamps.
 	{"below their level", "parts-below-their-level", shownAsOne, func(t *testing.T) *one {
-		o := oneAt(t, partsLevel-1)
+		o := oneAt(t, feature.Parts-1)
 		o.do(wire.KindSubmit, mergedSubmit(mergedParts))
 		return o
 	}},
 	{"the level rises after the vote", "parts-below-their-level", shownAsOne, func(t *testing.T) *one {
-		o := oneAt(t, partsLevel-1)
+		o := oneAt(t, feature.Parts-1)
 		o.do(wire.KindPrepare, mergedPrepare(mergedParts))
-		o.do(wire.KindLevel, enc(&twopc.Level{To: partsLevel}))
+		o.do(wire.KindLevel, enc(&twopc.Level{To: feature.Parts}))
 		o.do(wire.KindCommit, commit(1))
 		return o
 	}},
 	{"the numbers descend", "parts-unchecked", shownAsOne, func(t *testing.T) *one {
-		o := oneAt(t, partsLevel)
+		o := oneAt(t, feature.Parts)
 		o.do(wire.KindSubmit, mergedSubmit(txn.Parts{1, 0, 2, 3}))
 		return o
 	}},
 	{"numbers are missing", "parts-unchecked", shownAsOne, func(t *testing.T) *one {
-		o := oneAt(t, partsLevel)
+		o := oneAt(t, feature.Parts)
 		o.do(wire.KindPrepare, mergedPrepare(txn.Parts{1, 2}))
 		o.do(wire.KindCommit, commit(1))
 		return o
@@ -128,7 +129,7 @@ func TestEachPartHasItsOwnStamp(t *testing.T) {
 }
 
 func TestAWatchResumesAfterEachPart(t *testing.T) {
-	o := oneAt(t, partsLevel)
+	o := oneAt(t, feature.Parts)
 	stamp := txn.StampOf(tid(1), o.do(wire.KindSubmit, mergedSubmit(mergedParts)).Time)
 	for part, want := range map[uint8]string{0: "c:2 d:255", 1: "c:2 d:255", 2: "d:255", 255: ""} {
 		if got := o.shown(stamp.OfPart(part)); got != want {
@@ -139,7 +140,7 @@ func TestAWatchResumesAfterEachPart(t *testing.T) {
 
 // Commands and prepared transactions are reused.
 func TestPartsDoNotPassToTheNextTransaction(t *testing.T) {
-	o := oneAt(t, partsLevel)
+	o := oneAt(t, feature.Parts)
 	o.do(wire.KindPrepare, mergedPrepare(mergedParts))
 	o.do(wire.KindCommit, commit(1))
 	o.do(wire.KindPrepare, prepare(2, mergedWork))

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -48,7 +49,7 @@ func newRecentCommits(list []RecentCommit) (r recentCommits) {
 
 // rememberCommit adds a commit to the recent ones, and drops those that are too old.
 func (s *State) rememberCommit(r *record, time txn.Timestamp) {
-	if s.level < rollbackLevel || len(r.members) < 2 || len(r.prepare.Work.Writes) == 0 {
+	if s.level < feature.Rollback || len(r.members) < 2 || len(r.prepare.Work.Writes) == 0 {
 		return
 	}
 	recent := &s.recent

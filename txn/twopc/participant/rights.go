@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 // Rights. Each command names the credential of its client. Whoever takes a command from a client
@@ -100,8 +100,8 @@ func (r *Reader) Refuses(c Command) *txn.Refusal {
 	switch c := c.(type) {
 	case *setUser:
 		why = c.denial(r)
-		if r.level < twopc.UsersLevel {
-			return Malformed("the shard has no users before feature level %d: finish the upgrade", twopc.UsersLevel)
+		if r.level < feature.Users {
+			return Malformed("the shard has no users before feature level %d: finish the upgrade", feature.Users)
 		}
 	case *OpenSession:
 		why = c.revocation(r)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -64,7 +65,7 @@ func withRights(r rights.Record, version uint64, to rights.Rights) rights.Record
 
 func withUsers(t failer) *one {
 	o := newOne(t)
-	o.do(wire.KindLevel, enc(&twopc.Level{To: twopc.UsersLevel}))
+	o.do(wire.KindLevel, enc(&twopc.Level{To: feature.Users}))
 	o.set(billing, rotated, stranger, operator)
 	return o
 }
@@ -336,7 +337,7 @@ func onlyAdminsChangeUsers(o *one) {
 // Older versions skip a SetUser.
 func usersWaitForTheirLevel(o *one) {
 	o = newOne(o.t)
-	o.do(wire.KindLevel, enc(&twopc.Level{To: twopc.UsersLevel - 1}))
+	o.do(wire.KindLevel, enc(&twopc.Level{To: feature.Users - 1}))
 	o.log(setUserBy(0, billing), caller{billing.ID, me, 1}.submit(1, writes("bill/1")))
 	o.expect(o.Users().Len() == 0 && o.Stats().Unreadable == 2, "%d users, %+v", o.Users().Len(), o.Stats())
 	o.expect(o.Refuses(o.decoded(setUserBy(0, billing))) != nil, "a leader would log a SetUser")

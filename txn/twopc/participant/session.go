@@ -6,9 +6,9 @@ import (
 	"math"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 	"github.com/cespare/xxhash/v2"
 )
 
@@ -101,7 +101,7 @@ func (s *State) admit(t Transaction, op wire.Op) (*session, txn.Status) {
 // noteRefused takes the low-water mark of a transaction that follows its refusal. During a long
 // turn a leader may refuse all transactions of a client, and their records would close its session.
 func (s *State) noteRefused(t Transaction, op wire.Op) {
-	if s.level >= yieldLevel {
+	if s.level >= feature.Sums {
 		s.admit(t, op)
 	}
 }
@@ -117,7 +117,7 @@ func (s *State) updateLastUsed(open *session) {
 
 // unfinishedOf returns [txn.Submit.Unfinished], if the level allows it.
 func unfinishedOf(t Transaction, level wire.Level) uint64 {
-	if level < twopc.UnfinishedLevel {
+	if level < feature.Whole {
 		return 0
 	}
 	if p, ok := t.(*Prepare); ok {

@@ -5,6 +5,7 @@ import (
 	"math/rand"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -185,7 +186,7 @@ func TestSessionsForDeletesAreBounded(t *testing.T) {
 
 func TestASnapshotKeepsAnAbortThatIsOwed(t *testing.T) {
 	o := newOne(t)
-	o.log(Encode(wire.KindLevel, enc(&twopc.Level{To: twopc.UnfinishedLevel})))
+	o.log(Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Whole})))
 	o.status(wire.KindPrepare, prepare(2, writes("k")))
 	o.status(wire.KindSubmit, enc(&txn.Submit{ID: tid(3), Session: 1, LowWater: 3, Unfinished: 2, Work: writes("x")}))
 	to := &one{t: t, State: newState()}

@@ -74,11 +74,11 @@ type snapshotHead struct {
 	Level      wire.Level
 	Recent     []RecentCommit
 	Endings    endings
-	History    *history.Head // nil below watchLevel
-	XXH3From   wire.Op       // 0 below xxh3Level
+	History    *history.Head // nil below feature.Expiry
+	XXH3From   wire.Op       // 0 below feature.XXH3
 	Steps      steps
 	Users      int
-	Ownership  *move.Ownership // nil below twopc.SlotsLevel
+	Ownership  *move.Ownership // nil below feature.Slots
 	Unproven   unproven
 }
 

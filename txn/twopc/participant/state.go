@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
@@ -55,7 +56,7 @@ type Reader struct {
 	own            ownership
 
 	applied wire.Op
-	level   wire.Level // see FirstLevel
+	level   wire.Level // see package feature
 	// clock is the timestamp of the last command. It never goes back.
 	clock txn.Timestamp
 	// proposed is the time at which the leader proposed the entry that is being applied.
@@ -121,7 +122,7 @@ func New(cfg Config) *State {
 func newReader(d Decoder, generation wire.Generation, historyBytes int64) Reader {
 	byID := func(a, b txn.ID) bool { return a.Compare(b) < 0 }
 	return Reader{
-		decoder: d, group: d.group, generation: generation, level: FirstLevel, history: history.New(historyBytes),
+		decoder: d, group: d.group, generation: generation, level: feature.First, history: history.New(historyBytes),
 		store: mvcc.New(), locks: occ.NewSet(), sessions: map[txn.ClientID]*session{}, quota: map[quotaKey]int{},
 		sessionOrder: newSessionOrder(),
 		orphans:      btree.NewBTreeGOptions(byID, btree.Options{NoLocks: true}),
@@ -190,7 +191,7 @@ func (s *State) Apply(op wire.Op, proposed txn.Timestamp, commands [][]byte, dec
 			s.results = append(s.results, s.apply(c, wire.Kind(b[0]), at, time))
 			continue
 		}
-		if c == nil || s.TooOldFor(c) || s.level < twopc.LargeLevel && CheckBasic(c, len(b)) != nil {
+		if c == nil || s.TooOldFor(c) || s.level < feature.Large && CheckBasic(c, len(b)) != nil {
 			s.unreadable++
 			s.results = append(s.results, Result{})
 			continue

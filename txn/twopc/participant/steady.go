@@ -15,14 +15,11 @@ import (
 // clock is the time of the entry minus the shift, which is the sum of the steps of the wall clocks.
 // The leader notices a step, and logs it before any other entry with the new time.
 
-// SteadyLevel is the feature level from which on a time to live counts by the steady clock.
-const SteadyLevel = feature.Disks
-
 // maxSetBack is how much earlier than the last entry an entry can be, unless the wall clocks were
 // set back. A leader tolerates an error of [MaxAhead] in each direction before it logs a step.
 const maxSetBack = 2 * MaxAhead
 
-// steps is what the log knows about the wall clocks. It is zero below [SteadyLevel].
+// steps is what the log knows about the wall clocks. It is zero below [feature.Disks].
 type steps struct {
 	// Wall is the time of the last entry.
 	Wall txn.Timestamp
@@ -34,7 +31,7 @@ type steps struct {
 	Ahead, AheadSince txn.Timestamp
 }
 
-// digest is 0 below [SteadyLevel].
+// digest is 0 below [feature.Disks].
 func (s *steps) digest() uint64 {
 	if *s == (steps{}) {
 		return 0
@@ -49,7 +46,7 @@ func (s *steps) digest() uint64 {
 // Step records a step of the wall clocks, after which they are ahead of the steady clock by shift.
 // It is called before [State.Apply] for the entry that has the step.
 func (s *State) Step(proposed, shift txn.Timestamp) {
-	if s.level >= SteadyLevel {
+	if s.level >= feature.Disks {
 		t := &s.steps
 		t.Wall, t.Shift, t.Before, t.Clock = proposed, shift, t.Shift, s.clock
 		s.store.SetShift(shift)
@@ -59,7 +56,7 @@ func (s *State) Step(proposed, shift txn.Timestamp) {
 // passTime records the time of an entry. If the wall clocks were set back and no leader has noticed
 // that, nobody knows how much time has passed. It counts as none, so that no key expires early.
 func (s *State) passTime(proposed txn.Timestamp) {
-	if s.level < SteadyLevel {
+	if s.level < feature.Disks {
 		return
 	}
 	if proposed < s.steps.Wall-maxSetBack {
@@ -77,7 +74,7 @@ func (r *Reader) Steady() (time, shift txn.Timestamp) {
 // committed. That is the commit timestamp, which all participants share, unless it is no time of
 // day by the present wall clocks: it is far ahead of them, or they have stepped since the vote.
 func (r *Reader) TTLStart(vote, commit txn.Timestamp) txn.Timestamp {
-	if r.level >= SteadyLevel && (commit > r.proposed+MaxAhead || vote <= r.steps.Clock) {
+	if r.level >= feature.Disks && (commit > r.proposed+MaxAhead || vote <= r.steps.Clock) {
 		return r.proposed
 	}
 	return commit
@@ -87,7 +84,7 @@ func (r *Reader) TTLStart(vote, commit txn.Timestamp) txn.Timestamp {
 func (s *State) putExpiring(w *txn.Write, at txn.Position, vote, commit txn.Timestamp) txn.Timestamp {
 	v := mvcc.Version{At: at, Time: commit, Value: w.Value, Expires: w.Expiry.Time(commit)}
 	switch {
-	case s.level < SteadyLevel:
+	case s.level < feature.Disks:
 	case w.Expiry < 0:
 		v.Steady = w.Expiry.Time(max(s.TTLStart(vote, commit)-s.steps.Shift, 0))
 	default:
@@ -105,7 +102,7 @@ func (s *State) putExpiring(w *txn.Write, at txn.Position, vote, commit txn.Time
 // sessionTime returns the time by which sessions become idle. That is the shard's clock, unless it
 // stands still because it is ahead. So it can go back.
 func (r *Reader) sessionTime() txn.Timestamp {
-	if r.level >= SteadyLevel && r.clock > r.steps.Wall+MaxAhead {
+	if r.level >= feature.Disks && r.clock > r.steps.Wall+MaxAhead {
 		return r.steps.Wall
 	}
 	return r.clock

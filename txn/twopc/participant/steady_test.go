@@ -3,6 +3,7 @@ package participant
 import (
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -51,44 +52,44 @@ func draggedAhead(t *testing.T, level wire.Level) *one {
 // steadyRules are scenarios that return whether a rule holds, by the mutant that breaks it.
 var steadyRules = map[string]func(*testing.T) bool{
 	"ttl-from-clock-ahead": func(t *testing.T) bool {
-		return draggedAhead(t, SteadyLevel).expires("k") == noon+1+5*second
+		return draggedAhead(t, feature.Disks).expires("k") == noon+1+5*second
 	},
 	"steady-below-its-level": func(t *testing.T) bool {
-		return draggedAhead(t, SteadyLevel-1).expires("k") == noon+hour+5*second
+		return draggedAhead(t, feature.Disks-1).expires("k") == noon+hour+5*second
 	},
 	"ttl-from-before-the-step": func(t *testing.T) bool {
-		o := atNoon(t, SteadyLevel)
+		o := atNoon(t, feature.Disks)
 		vote := o.at(noon, wire.KindPrepare, prepare(1, lock("k")))
 		o.step(noon+hour, hour)
 		o.at(noon+hour, wire.KindCommit, enc(&twopc.Commit{ID: tid(1), Time: vote.Time + 10, Secret: ours.commit}))
 		return o.expires("k") == noon+hour+5*second
 	},
 	"set-back-unnoticed": func(t *testing.T) bool {
-		o := atNoon(t, SteadyLevel)
+		o := atNoon(t, feature.Disks)
 		o.at(noon+hour, wire.KindSubmit, submit(1, lock("k")))
 		o.at(noon+second, wire.KindAdvance, enc(&twopc.Advance{}))
 		return o.expires("k") == noon+6*second
 	},
 	"sweep-from-before-the-step": func(t *testing.T) bool {
-		o := atNoon(t, SteadyLevel)
+		o := atNoon(t, feature.Disks)
 		o.at(noon, wire.KindSubmit, submit(1, lock("k")))
 		o.step(noon-hour, -hour)
 		o.at(noon-hour+6*second, wire.KindSweep, enc(&twopc.Sweep{Until: noon - hour + 6*second}))
 		return o.has("k") // early replies have not foreseen its end
 	},
 	"sweep-from-between-two-steps": func(t *testing.T) bool {
-		o := draggedAhead(t, SteadyLevel)
+		o := draggedAhead(t, feature.Disks)
 		o.sweep(noon+second, noon+hour)
 		return o.has("k")
 	},
 	"sweep-foreseen-across-a-step": func(t *testing.T) bool {
-		o, w := atNoon(t, SteadyLevel), lock("k")
+		o, w := atNoon(t, feature.Disks), lock("k")
 		o.at(noon, wire.KindSubmit, submit(1, w))
 		o.step(noon+hour, hour)
 		return o.Affects(&Sweep{Message: twopc.Sweep{Until: noon + 6*second}}, &w) // the step may be undone first
 	},
 	"sessions-by-clock-ahead": func(t *testing.T) bool {
-		o := draggedAhead(t, SteadyLevel)
+		o := draggedAhead(t, feature.Disks)
 		idle := func() int { return len(o.IdleSessions(600*second, nil)) }
 		o.at(noon+500*second, wire.KindSubmit, submit(2, writes("a")))
 		o.at(noon+1000*second, wire.KindAdvance, enc(&twopc.Advance{}))
@@ -97,20 +98,20 @@ var steadyRules = map[string]func(*testing.T) bool{
 		return used && idle() == 1
 	},
 	"clocks-ahead-do-not-follow": func(t *testing.T) bool {
-		o, seen := draggedAhead(t, SteadyLevel), noon+hour+1000
+		o, seen := draggedAhead(t, feature.Disks), noon+hour+1000
 		stamped := o.at(noon+second, wire.KindSubmit, enc(&txn.Submit{ID: tid(2), Session: 1, LowWater: 1, After: seen, Work: writes("a")}))
 		o.at(noon+second, wire.KindPrepare, prepare(3, writes("b")))
 		return stamped.Time > seen && o.at(noon+second, wire.KindCommit, enc(&twopc.Commit{ID: tid(3), Time: seen + 1000, Secret: ours.commit})).Time == seen+1000
 	},
 	"clients-keep-a-clock-ahead": func(t *testing.T) bool {
-		o := draggedAhead(t, SteadyLevel)
+		o := draggedAhead(t, feature.Disks)
 		for i := range txn.Timestamp(1000) { // in ten seconds
 			o.at(noon+i*second/100, wire.KindAdvance, enc(&twopc.Advance{To: o.Clock() + second/50}))
 		}
 		return o.Clock() < noon+hour+second
 	},
 	"merge-at-clock-ahead": func(t *testing.T) bool {
-		o := draggedAhead(t, SteadyLevel)
+		o := draggedAhead(t, feature.Disks)
 		o.RestoreCopy(wire.Generation(1).Base()+1, [][]byte{Encode(wire.KindSubmit, submit(2, lock("merged")))})
 		return o.expires("merged") == noon+1+5*second
 	},
@@ -125,7 +126,7 @@ func TestRulesOfTheSteadyClock(t *testing.T) {
 }
 
 func TestASnapshotHasTheSteadyClock(t *testing.T) {
-	o, fixed := atNoon(t, SteadyLevel), writes("fixed")
+	o, fixed := atNoon(t, feature.Disks), writes("fixed")
 	fixed.Writes[0].Expiry = txn.Expiry(noon + 2*hour)
 	o.at(noon+second, wire.KindSubmit, submit(1, join(fixed, lock("k"))))
 	o.step(noon+hour, hour)

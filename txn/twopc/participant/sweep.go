@@ -24,11 +24,11 @@ type Sweep struct {
 //
 // If the wall clocks have stepped since the leader chose Until, it is no time of day any more.
 func (c *Sweep) apply(s *State, at txn.Position, time txn.Timestamp) Result {
-	if s.level >= SteadyLevel && (c.Message.Shift != s.steps.Shift || min(c.Message.Until, time) > s.proposed+MaxAhead) {
+	if s.level >= feature.Disks && (c.Message.Shift != s.steps.Shift || min(c.Message.Until, time) > s.proposed+MaxAhead) {
 		return Result{Status: txn.StatusNone}
 	}
 	var spared []txn.Range
-	if s.level >= twopc.TurnsLevel && c.Message.Spared != "" && wire.DecodeValue([]byte(c.Message.Spared), &spared) != nil {
+	if s.level >= feature.Turns && c.Message.Spared != "" && wire.DecodeValue([]byte(c.Message.Spared), &spared) != nil {
 		return Result{Status: txn.StatusNone}
 	}
 	due := c.due(&s.Reader, min(c.Message.Until, time))
@@ -61,7 +61,7 @@ func (r Locks) NamesSwept() bool { return r.level >= feature.HotKeys && r.store.
 func (r *Reader) NextExpiry() (txn.Timestamp, bool) { return r.store.NextExpiry() }
 
 // Due walks the keys that one Sweep until a time looks at, and says whether they are locked.
-// Together they are within the basic limits of a transaction. From sweepLevel on, locked keys do
+// Together they are within the basic limits of a transaction. From feature.Sums on, locked keys do
 // not count, so that they cannot keep other keys from expiring. The keys remain valid.
 func (r *Reader) Due(until txn.Timestamp) iter.Seq2[[]byte, bool] {
 	return func(yield func([]byte, bool) bool) { Locks{r}.walkDue(r.store.Due(until), r.locks.Locked, yield) }
@@ -90,7 +90,7 @@ func (r Locks) walkDue(due iter.Seq[[]byte], stays func([]byte) bool, yield func
 	n, size := 0, 0
 	for key := range due {
 		locked := stays(key)
-		if !locked || r.level < sweepLevel {
+		if !locked || r.level < feature.Sums {
 			n, size = n+1, size+len(key)
 		}
 		if n > maxSwept || size > txn.BasicTransactionKeyBytes || !yield(key, locked) {

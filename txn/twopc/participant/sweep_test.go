@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -13,7 +14,7 @@ import (
 func newExpiring(t *testing.T) *one {
 	o, w := newOne(t), writes("k", "x")
 	w.Writes[0].Expiry, w.Writes[1].Expiry = 100, 100
-	o.do(wire.KindLevel, enc(&twopc.Level{To: expiryLevel}))
+	o.do(wire.KindLevel, enc(&twopc.Level{To: feature.Expiry}))
 	o.do(wire.KindSubmit, submit(1, w))
 	return o
 }
@@ -56,7 +57,7 @@ func TestASweepLeavesOutLockedKeys(t *testing.T) {
 
 // Members of an earlier version stop at the locked keys, so all do below the level.
 func TestLockedKeysKeepNoOtherFromExpiring(t *testing.T) {
-	for _, level := range []wire.Level{sweepLevel - 1, sweepLevel} {
+	for _, level := range []wire.Level{feature.Sums - 1, feature.Sums} {
 		o, many := newExpiring(t), txn.Work{}
 		for i := range maxSwept {
 			many.Writes = append(many.Writes, txn.Write{Key: fmt.Appendf(nil, "b%05d", i), Expiry: 90})
@@ -64,7 +65,7 @@ func TestLockedKeysKeepNoOtherFromExpiring(t *testing.T) {
 		o.want(o.status(wire.KindSubmit, submit(2, many)), txn.StatusCommitted, "the keys")
 		o.want(o.status(wire.KindPrepare, prepare(3, o.scanned("a", "c"))), txn.StatusYes, "the vote")
 		o.do(wire.KindLevel, enc(&twopc.Level{To: level}))
-		if o.sweep(100, 100); !o.has("b00000") || o.has("x") != (level < sweepLevel) {
+		if o.sweep(100, 100); !o.has("b00000") || o.has("x") != (level < feature.Sums) {
 			t.Errorf("level %d: a locked key exists: %v, and another one: %v", level, o.has("b00000"), o.has("x"))
 		}
 	}

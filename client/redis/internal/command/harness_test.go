@@ -13,6 +13,7 @@ import (
 	"github.com/anodekv/anode/client/anodetest"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -43,7 +44,7 @@ func start(t *testing.T) *harness {
 // holdLevel makes the cluster look like one in the middle of an upgrade, until finish is called.
 func (h *harness) holdLevel() (finish func()) {
 	ask := h.level.ask
-	h.level.ask = func(context.Context) (wire.Level, error) { return upgradeLevel - 1, nil }
+	h.level.ask = func(context.Context) (wire.Level, error) { return feature.Users - 1, nil }
 	h.level.reached.Store(0)
 	return func() {
 		h.level.ask = ask

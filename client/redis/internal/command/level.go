@@ -10,15 +10,8 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-const (
-	// upgradeLevel is the feature level from which on servers store what those of earlier versions
-	// do not understand. Below it, such servers still run on the nodes.
-	upgradeLevel = feature.Users
-	// stubsLevel is the same for long fields and members.
-	stubsLevel = feature.Sums
-	// levelPause is the time between two questions for the feature level.
-	levelPause = time.Second
-)
+// levelPause is the time between two questions for the feature level.
+const levelPause = time.Second
 
 // level knows a feature level that all shards have reached.
 type level struct {
@@ -26,14 +19,14 @@ type level struct {
 	ask     func(context.Context) (lowest wire.Level, err error)
 }
 
-// Upgraded reports whether the store has seen all shards at feature level 10. It never waits, and
-// never goes back to false.
-func (s *Store) Upgraded() bool { return s.level.has(upgradeLevel) }
+// Upgraded reports whether the store has seen all shards at [feature.Users]. Below it, servers of
+// earlier versions still run on the nodes. It never waits, and never goes back to false.
+func (s *Store) Upgraded() bool { return s.level.has(feature.Users) }
 
 func (l *level) has(wanted wire.Level) bool { return l.reached.Load() >= uint32(wanted) }
 
 // CheckLevel brings [Store.Upgraded] up to date. While that is false, it needs all shards.
-func (s *Store) CheckLevel(ctx context.Context) error { return s.level.check(ctx, upgradeLevel) }
+func (s *Store) CheckLevel(ctx context.Context) error { return s.level.check(ctx, feature.Users) }
 
 // check asks the shards, unless they are known to have reached a level.
 func (l *level) check(ctx context.Context, wanted wire.Level) error {
@@ -62,7 +55,7 @@ func (c *call) upgraded() bool { return c.store.Upgraded() }
 
 // requireUpgrade ends the command unless the cluster is upgraded. what is a plural, such as
 // "streams".
-func (c *call) requireUpgrade(what string) { c.requireLevel(upgradeLevel, what) }
+func (c *call) requireUpgrade(what string) { c.requireLevel(feature.Users, what) }
 
 func (c *call) requireLevel(wanted wire.Level, what string) {
 	if check(c.store.level.check(c.ctx, wanted)); !c.store.level.has(wanted) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -97,7 +98,7 @@ func TestACopyAbridgesForItsOwnKey(t *testing.T) {
 func TestLongNamesWaitForTheirLevel(t *testing.T) {
 	h := start(t)
 	finish := h.holdLevel()
-	h.level.ask = func(context.Context) (wire.Level, error) { return stubsLevel - 1, nil }
+	h.level.ask = func(context.Context) (wire.Level, error) { return feature.Sums - 1, nil }
 	h.want("sadd s "+as(4078), "1")
 	h.want("sismember s "+as(4079), "0")
 	h.want("sadd s "+as(4079), "ERR * need feature level 13 *")

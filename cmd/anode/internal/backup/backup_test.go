@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -167,7 +168,7 @@ func TestDamagedBackups(t *testing.T) {
 // A log that only a newer version understands is refused, and no error says to delete it.
 func TestBackupsOfANewerVersion(t *testing.T) {
 	w := newWorld(t, 1, 2)
-	w.shards[1].add(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: participant.NewestLevel + 1}), func(participant.Result) {})
+	w.shards[1].add(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: feature.Newest + 1}), func(participant.Result) {})
 	w.settle()
 	into := t.TempDir()
 	w.backUp(into)

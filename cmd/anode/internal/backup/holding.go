@@ -3,10 +3,10 @@ package backup
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -24,7 +24,7 @@ type holding struct {
 func holdingOf(g wire.GroupID, head *participant.Staging) holding {
 	o := head.Ownership()
 	return holding{Fact: o.Fact(g), Offered: o.Out.Slots, Move: o.Out.Number, Target: o.Out.Target, Released: o.Out.Released != 0,
-		Unsure: head.Level() >= twopc.SlotsLevel && o.Generation != head.Op().Generation()}
+		Unsure: head.Level() >= feature.Slots && o.Generation != head.Op().Generation()}
 }
 
 func (h *holding) claim() *claim {

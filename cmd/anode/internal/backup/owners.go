@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -33,7 +33,7 @@ func claimOf(id topology.ID, state *participant.Reader) claim {
 	return claim{
 		Fact:     o.Fact(wire.GroupID(id)),
 		released: release{o.Released(), o.Out.Number, o.Out.Target, o.Out.Time},
-		unsure:   state.Level() >= twopc.SlotsLevel && o.Generation != state.Generation(),
+		unsure:   state.Level() >= feature.Slots && o.Generation != state.Generation(),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/journal"
@@ -142,7 +143,7 @@ func (a *Archive) replayShard(id topology.ID, at txn.Timestamp, then shifts, kee
 			if s.clock > at || lost.affect(s.generation, at) {
 				continue
 			}
-			r := &replay{Saved: multipaxos.NewSaved(participant.Config{Group: wire.GroupID(id), Map: a.shardMap()}, participant.NewestLevel),
+			r := &replay{Saved: multipaxos.NewSaved(participant.Config{Group: wire.GroupID(id), Map: a.shardMap()}, feature.Newest),
 				id: id, at: at, then: then, keep: keep, begun: s.checkpoint > 0, survived: lost.follow(s.generation)}
 			err := from.Replay(s.checkpoint, r, r.done)
 			if errors.Is(err, journal.ErrNewer) {

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/journal"
@@ -110,7 +111,7 @@ func headOf(h *journal.History, founding topology.Map, checkpoint uint64) (*part
 		state := participant.New(participant.Config{Group: h.Owner.Group, Map: founding}).Stage()
 		err = state.Add(b[:n])
 		switch {
-		case state.Level() > participant.NewestLevel:
+		case state.Level() > feature.Newest:
 			return nil, journal.ErrNewer
 		case state.Level() > 0:
 			return state, nil

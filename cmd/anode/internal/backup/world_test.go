@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/journal"
@@ -106,7 +107,7 @@ func (w *world) addMember(skew txn.Timestamp, segmentBytes int) {
 	w.t.Cleanup(m.Abandon)
 	w.append(m, &paxos.JournalRecords{Enter: &paxos.Enter{View: 1, Begins: paxos.Empty}})
 	w.shards = append(w.shards, m)
-	m.add(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: participant.NewestLevel}), func(participant.Result) {})
+	m.add(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: feature.Newest}), func(participant.Result) {})
 	m.add(wire.KindOpenSession, wire.AppendValue(nil, &txn.OpenSession{Client: 7, First: 1}), func(r participant.Result) { m.session = r.Session })
 	w.log(m)
 }

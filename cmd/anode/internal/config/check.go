@@ -10,11 +10,11 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Limits of the settings.
@@ -141,7 +141,7 @@ func (f *File) check() (m mistakes) {
 	if f.MemoryLimit != 0 {
 		inside(&m, "memory-limit", f.MemoryLimit, minMemory, maxMemory)
 	}
-	inside(&m, "feature-level", f.FeatureLevel, 0, int(participant.NewestLevel))
+	inside(&m, "feature-level", f.FeatureLevel, 0, int(feature.Newest))
 	if f.Commit != admin.CommitTapir && f.Commit != admin.CommitLog {
 		m.add("commit is %q: choose %s or %s", f.Commit, admin.CommitTapir, admin.CommitLog)
 	}

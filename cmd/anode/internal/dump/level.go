@@ -11,18 +11,12 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// redisLevel is the feature level of Redis streams, indexes of sorted sets, and databases.
-const redisLevel = feature.Users
-
-// largeLevel is the feature level of values above [txn.BasicValueBytes].
-const largeLevel = feature.Large
-
 // checkLevel refuses data that the older nodes or Redis servers of a cluster would not understand.
 func (r *Restore) checkLevel(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	level, err := link.Client(r.DB).Level(ctx)
-	if err != nil || level >= largeLevel {
+	if err != nil || level >= feature.Large {
 		return err
 	}
 	in, err := NewReader(r.File.fromStart())
@@ -33,9 +27,9 @@ func (r *Restore) checkLevel(ctx context.Context) error {
 		switch key, value, err = in.Next(); {
 		case err != nil:
 		case len(value) > txn.BasicValueBytes:
-			return fmt.Errorf(refusal, "a large value", largeLevel, level)
-		case level < redisLevel && needsRedisLevel(string(key), value):
-			return fmt.Errorf(refusal, "Redis data", redisLevel, level)
+			return fmt.Errorf(refusal, "a large value", feature.Large, level)
+		case level < feature.Users && needsRedisLevel(string(key), value):
+			return fmt.Errorf(refusal, "Redis data", feature.Users, level)
 		}
 	}
 	if errors.Is(err, io.EOF) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/txn"
 )
@@ -31,7 +32,7 @@ func (c *resharded) restorePair(key string, size int) (Counts, error) {
 
 func TestARestoreChecksTheFeatureLevel(t *testing.T) {
 	t.Parallel()
-	c := startWith(t, local.Config{Nodes: 1, Shards: 1, FeatureLevel: redisLevel - 1})
+	c := startWith(t, local.Config{Nodes: 1, Shards: 1, FeatureLevel: feature.Users - 1})
 	refuses := func(key string, size int, want string) {
 		t.Helper()
 		if _, err := c.restorePair(key, size); err == nil || !strings.Contains(err.Error(), want) {

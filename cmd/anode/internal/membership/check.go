@@ -9,41 +9,38 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/shard/status"
-	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 const (
-	// level is the feature level from which on members can change.
-	level = uint32(participant.MembersLevel)
 	// diskCopies is how many times a replica's data must fit on the disk: two checkpoints and the
 	// next one. journalBytes is the least that its journal takes.
 	diskCopies   = 3
 	journalBytes = 64 << 20
 )
 
-// feature is something that needs a feature level.
-type feature struct {
+// ability is something that needs a feature level.
+type ability struct {
 	level uint32
 	// can and cannot are parts of refusals.
 	can, cannot string
 }
 
 var (
-	changesOfMembers = feature{level, "members can change", "cannot change members"}
-	movesOfSlots     = feature{uint32(twopc.SlotsLevel), "the number of shards can change", "cannot move keys between shards"}
+	changesOfMembers = ability{uint32(feature.Members), "members can change", "cannot change members"}
+	movesOfSlots     = ability{uint32(feature.Slots), "the number of shards can change", "cannot move keys between shards"}
 )
 
 // Passing is a refusal that may end by itself within seconds, as after the start of a node.
 type Passing struct{ error }
 
-// checkVersions refuses unless all nodes and shards have a feature. An old node and the setting
+// checkVersions refuses unless all nodes and shards have an ability. An old node and the setting
 // feature-level both keep the level low, so it names the cause and not the level.
-func (s State) checkVersions(f feature) error {
+func (s State) checkVersions(f ability) error {
 	if len(f.outdated(s.Cluster)) > 0 {
 		return f.refusal(s.Cluster)
 	}
@@ -72,7 +69,7 @@ func (s State) checkVersions(f feature) error {
 }
 
 // outdated returns the nodes that run a version without the feature.
-func (f feature) outdated(c *overview.Cluster) (nodes []string) {
+func (f ability) outdated(c *overview.Cluster) (nodes []string) {
 	for i := range c.Nodes {
 		if r := c.Nodes[i].Report(); errors.Is(r.Err, client.ErrOldVersion) || r.Err == nil && !r.Starting && r.Level < f.level {
 			nodes = append(nodes, c.Nodes[i].Node)
@@ -84,7 +81,7 @@ func (f feature) outdated(c *overview.Cluster) (nodes []string) {
 // Outdated is the refusal because some nodes run an earlier version.
 func Outdated(c *overview.Cluster) error { return changesOfMembers.refusal(c) }
 
-func (f feature) refusal(c *overview.Cluster) error {
+func (f ability) refusal(c *overview.Cluster) error {
 	nodes := f.outdated(c)
 	if len(nodes) == 0 {
 		nodes = []string{"a node"}
@@ -94,7 +91,7 @@ func (f feature) refusal(c *overview.Cluster) error {
 }
 
 // checkLevels refuses while a shard is below the level, although all nodes that answer allow it.
-func (s State) checkLevels(f feature) error {
+func (s State) checkLevels(f ability) error {
 	var low []uint32
 	var missing []string
 	for g := range s.Cluster.Shards {

@@ -1,0 +1,16 @@
+package participant
+
+import "github.com/anodekv/anode/internal/paxos/feature"
+
+// Earlier names of feature levels. The table of the levels is in docs/upgrading.md.
+//
+// Deprecated: They are not part of the interface. Code in this module uses the names on the right.
+const (
+	FirstLevel   = feature.First
+	MergeLevel   = feature.Proposals
+	DiskLevel    = feature.Disks
+	SteadyLevel  = feature.Disks
+	MembersLevel = feature.Members
+	WholeLevel   = feature.Whole
+	NewestLevel  = feature.Newest
+)
