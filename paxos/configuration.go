@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -32,11 +33,6 @@ type laterConfiguration struct {
 	vector    []Incarnation
 	heard     Time
 }
-
-// laterElections is for how many election timeouts a replica remembers a later configuration of
-// which it hears no more. All of its disks may be lost, and an operator must be able to decide
-// then.
-const laterElections = 10
 
 func (l *laterConfiguration) known() bool { return l.names != nil }
 
@@ -192,16 +188,12 @@ func (f *configuration) noteChosen(now Time, r *reconfigure) {
 	f.later = laterConfiguration{r.Names, next, r.Vector, now}
 }
 
-// settleElections is for how many election timeouts a leader stays before it hands over to a
-// preferred one. The directories of two nodes can differ for a moment.
-const settleElections = 2
-
 // preferredLeader returns a list of the member to which the directory wants this leader to hand
 // over, or nil.
 func (f *configuration) preferredLeader(ledFor Duration) []string {
 	d := f.cfg.Directory
 	if d.Leader == f.cfg.Name || !slices.Contains(f.names, d.Leader) || d.Next != nil && !slices.Contains(d.Next, d.Leader) ||
-		ledFor < settleElections*f.cfg.Timing.Election {
+		ledFor < times.SettleElections*f.cfg.Timing.Election {
 		return nil
 	}
 	return []string{d.Leader}

@@ -1,5 +1,7 @@
 package paxos
 
+import "github.com/anodekv/anode/internal/paxos/times"
+
 // cutSigns collects the messages which suggest that a link is cut. A process that has stood still
 // sends or reads some of them, too. Only a cut makes them go on while both processes run.
 type cutSigns struct {
@@ -14,5 +16,5 @@ func (s *cutSigns) add(now Time, t *Timing) {
 
 // convince reports whether they have gone on for long enough, and the last one is recent.
 func (s *cutSigns) convince(now Time, recent Duration) bool {
-	return s.lasted >= silentAfter/2 && now.Sub(s.at) <= recent
+	return s.lasted >= times.SilentAfter/2 && now.Sub(s.at) <= recent
 }

@@ -1,6 +1,9 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"github.com/anodekv/anode/internal/paxos/times"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // The disk op is the highest op that f+1 disks hold in the leader's view. No power cut takes it: a
 // cold start needs f+1 undamaged copies, and one of them is from those disks. The owner of a leader
@@ -10,14 +13,6 @@ import "github.com/anodekv/anode/paxos/wire"
 // heartbeat to f followers, which repeat their echoes when the write is done. If that takes long,
 // the next heartbeat asks all followers. A member without a journal, or with AwaitSync, counts what
 // it has acknowledged.
-
-const (
-	// writeEvery is the interval of the writes that a leader asks for while nothing is urgent. It
-	// is that of heartbeats, for which the members wake up anyway.
-	writeEvery = 10 * wire.Millisecond
-	// writeOverdue is the time after which a leader asks the other followers, too.
-	writeOverdue = 5 * wire.Millisecond
-)
 
 // ownDisk is what this replica's disk holds, and what its leader has asked of it.
 type ownDisk struct {
@@ -108,9 +103,9 @@ func (c *Core) writeDue() (Time, bool) {
 	case w.urgent > held:
 		return c.now, true
 	case w.atOnce != 0 && w.atOnce == w.asked: // the next such write probably comes before
-		return w.askedAt.Add(writeEvery), true
+		return w.askedAt.Add(times.WriteEvery), true
 	}
-	return w.askedAt - w.askedAt%Time(writeEvery) + Time(writeEvery), true
+	return w.askedAt - w.askedAt%Time(times.WriteEvery) + Time(times.WriteEvery), true
 }
 
 // unwritten returns the end of the write that this leader has asked for, or 0 if it is done.
@@ -123,7 +118,7 @@ func (c *Core) unwritten() Op {
 
 // overdue returns the end of the write that all followers are to be asked for, or 0.
 func (w *diskWait) overdue(now Time, unwritten Op) Op {
-	if now.Sub(w.askedAt) < writeOverdue {
+	if now.Sub(w.askedAt) < times.WriteOverdue {
 		return 0
 	}
 	return unwritten

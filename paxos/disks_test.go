@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -177,10 +178,10 @@ func paceWrites() string {
 			g.write(g.hosts[1])
 		}
 	}
-	if due := leader.core.NextDeadline(); due > g.now.Add(writeEvery) {
+	if due := leader.core.NextDeadline(); due > g.now.Add(times.WriteEvery) {
 		return "the leader sleeps through the next write"
 	}
-	if g.passAll(writeEvery); leader.writes != 3 {
+	if g.passAll(times.WriteEvery); leader.writes != 3 {
 		return "no write follows the pause"
 	}
 	return ""

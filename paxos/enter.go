@@ -1,6 +1,10 @@
 package paxos
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/anodekv/anode/internal/paxos/times"
+)
 
 // What a replica does when it learns of a later configuration, from a notice or from the directory.
 //
@@ -41,7 +45,7 @@ func (c *Core) changeMembers() bool {
 // forgetLater forgets a configuration that has ended, too, or whose replicas are silent.
 func (c *Core) forgetLater() {
 	if l := &c.conf.later; l.known() && (l.formation.Epoch < c.cfg.Past.Epoch ||
-		c.missed(l.heard, laterElections*c.cfg.Timing.Election) && !(c.conf.named() && c.holdsStart())) {
+		c.missed(l.heard, times.LaterElections*c.cfg.Timing.Election) && !(c.conf.named() && c.holdsStart())) {
 		c.conf.later = laterConfiguration{}
 	}
 	if c.status != Learning && c.xfer.runs(Learn) && !c.conf.named() && c.rescueFrom() == nil {

@@ -1,5 +1,7 @@
 package paxos
 
+import "github.com/anodekv/anode/internal/paxos/times"
+
 // Requests that arrive late. The log is trimmed right behind a replica that catches up, so a
 // request that was overtaken seems to need a snapshot. The replica would take it, and begin again.
 //
@@ -36,5 +38,5 @@ func (t *tracker) lateFetch(now Time, r ReplicaID, op Op, f *Fetch, log *oplog) 
 // snapshot. A copy can be given up, so that is believed only for some time.
 func (t *tracker) copiedBeyond(now Time, r ReplicaID, op Op, log *oplog) bool {
 	k := t.all[r].copied
-	return k.op >= op && max(k.op, t.all[r].acked) >= log.oldest() && now.Sub(k.at) <= pinElections*t.timing.Election
+	return k.op >= op && max(k.op, t.all[r].acked) >= log.oldest() && now.Sub(k.at) <= times.PinElections*t.timing.Election
 }

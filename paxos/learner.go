@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -66,7 +67,7 @@ func (l *learning) nobodyVouches(now Time, beyond bool, members []string, g *gue
 	if l.doubtedAt == 0 || !beyond || slices.ContainsFunc(members, silent) {
 		l.doubtedAt = now
 	}
-	return g.passed(now, l.doubtedAt, laterElections)
+	return g.passed(now, l.doubtedAt, times.LaterElections)
 }
 
 // prefers reports whether k is a better source than another one for a log that is chosen up to an
@@ -172,9 +173,6 @@ func (c *Core) learn() {
 	c.copyChosen(c.pickSource(0))
 }
 
-// snapshotElections is for how many election timeouts a part of a snapshot waits for its source.
-const snapshotElections = 10
-
 // pickSource returns the member from which to copy the log up to an op at least, or nil. A leader
 // is best, because it keeps its log for the copy. A part of a snapshot is of use only with its
 // source. The source of a rejected snapshot comes last.
@@ -184,7 +182,7 @@ func (c *Core) pickSource(need Op) (best *contact) {
 		case !k.Source || k.chosen < need || k.Formation.Epoch.Generation() != c.generation():
 		case !c.KnowsLevel(k.Level):
 			c.level.unknown = k.Level
-		case k.name == c.learning.source && c.xfer.hasSnapshot() && c.conf.learner() && !c.missed(k.heard, snapshotElections*c.cfg.Timing.Election):
+		case k.name == c.learning.source && c.xfer.hasSnapshot() && c.conf.learner() && !c.missed(k.heard, times.SnapshotElections*c.cfg.Timing.Election):
 			return k
 		case c.guests.recent(c.now, k.name) == nil, best != nil && c.xfer.distrusts(k.name):
 		case best == nil, c.xfer.distrusts(best.name), c.learning.prefers(k, best, c.log.chosen, c.xfer.hasSnapshot()):

@@ -3,6 +3,7 @@ package paxos
 import (
 	"fmt"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -29,8 +30,6 @@ const (
 	// maxDriftPPM is far above the drift of real clocks. With more, little of a lease would be
 	// left.
 	maxDriftPPM = 250_000
-	// clockGrain is the error of reading and rounding two clocks.
-	clockGrain = wire.Microsecond
 	// nonceMemory is the number of heartbeats whose time is remembered. An echo of an older one
 	// grants no lease.
 	nonceMemory = 64
@@ -57,7 +56,7 @@ func (t *Timing) validateLease() error {
 // more than DriftPPM.
 func (t *Timing) usable(lease Duration) Duration {
 	const million = 1_000_000
-	return lease - lease*Duration(t.DriftPPM)/(million+Duration(t.DriftPPM)) - clockGrain
+	return lease - lease*Duration(t.DriftPPM)/(million+Duration(t.DriftPPM)) - times.ClockGrain
 }
 
 // sendTimes remembers when the latest of a sequence of numbers were first sent.

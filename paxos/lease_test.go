@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -164,7 +165,7 @@ func TestUsableLease(t *testing.T) {
 		if counted := float64(usable) * (1 + float64(timing.DriftPPM)/1e6); counted >= float64(lease) {
 			t.Fatalf("of %d ns %d are used, which a clock that drifts by %d ppm counts as %.0f", lease, usable, timing.DriftPPM, counted)
 		}
-		if lost := lease - usable; float64(lost) > float64(lease)*float64(timing.DriftPPM)/1e6+float64(2*clockGrain) {
+		if lost := lease - usable; float64(lost) > float64(lease)*float64(timing.DriftPPM)/1e6+float64(2*times.ClockGrain) {
 			t.Fatalf("of %d ns %d are lost to a drift of %d ppm", lease, lost, timing.DriftPPM)
 		}
 	}

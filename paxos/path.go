@@ -1,9 +1,9 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
-
-// stalledAfter is how long a leader must be unable to choose an entry until it says so.
-const stalledAfter = 3 * wire.Second
+import (
+	"github.com/anodekv/anode/internal/paxos/times"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // SetPathBytes tells a leader the size of the largest datagram that reaches all followers whole, or
 // 0 if that is no limit. Its batches then fit such a datagram, because the offload handles no other
@@ -36,7 +36,7 @@ func (s *stall) observe(now Time, chosen, last Op) {
 // stalledSince returns [Presence.Stalled].
 func (c *Core) stalledSince() Time {
 	s := &c.lead.stall
-	if !c.leads() || c.lead.silent || s.chosen != c.log.chosen || c.now.Sub(s.since) < stalledAfter+c.presence.strain.patience.extra {
+	if !c.leads() || c.lead.silent || s.chosen != c.log.chosen || c.now.Sub(s.since) < times.StalledAfter+c.presence.strain.patience.extra {
 		return 0
 	}
 	return s.since

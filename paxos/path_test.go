@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
 func TestALeaderThatHearsItsFollowersAndCannotCommitSaysSo(t *testing.T) {
 	l := newLiving(t, 3)
 	carry, leader := l.carry, l.hosts[0]
-	l.pass(2 * stalledAfter)
+	l.pass(2 * times.StalledAfter)
 	if since := leader.core.Presence().Stalled; since != 0 {
 		t.Fatalf("without commands it is stalled since %d", since)
 	}
@@ -24,9 +25,9 @@ func TestALeaderThatHearsItsFollowersAndCannotCommitSaysSo(t *testing.T) {
 	if err := l.propose(leader, "lost"); err != nil {
 		t.Fatal(err)
 	}
-	l.pass(stalledAfter / 2)
+	l.pass(times.StalledAfter / 2)
 	early := leader.core.Presence().Stalled
-	l.pass(stalledAfter)
+	l.pass(times.StalledAfter)
 	if p := leader.core.Presence(); early != 0 || !p.Led || p.Stalled < began || p.Stalled.Sub(began) > 10*wire.Millisecond {
 		t.Errorf("entries are lost since %d; stalled since %d, later %+v", began, early, p)
 	}

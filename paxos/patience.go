@@ -1,14 +1,11 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/paxos/times"
 
 // Patience. A replica is silent while it decodes, saves or applies a command, and a large one can
 // take longer than the election timeout. So the leader announces such work before it begins. Its
 // heartbeats say by how much all members lengthen their timeouts. The price is that a leader that
 // crashes meanwhile is missed that much later.
-
-// maxPatience bounds what a leader can ask for.
-const maxPatience = 10 * wire.Second
 
 // patience is by how much timeouts are longer. A follower has that of the last heartbeat.
 type patience struct {
@@ -17,7 +14,7 @@ type patience struct {
 	until Time
 }
 
-func (p *patience) learn(extra Duration) { p.extra = min(max(extra, 0), maxPatience) }
+func (p *patience) learn(extra Duration) { p.extra = min(max(extra, 0), times.MaxPatience) }
 
 func (p *patience) keep(now Time) { p.until = now.Add(p.extra) }
 

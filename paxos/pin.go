@@ -3,6 +3,7 @@ package paxos
 import (
 	"math"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -21,7 +22,7 @@ import (
 //     to half of the receiver's, so the receiver catches up.
 //
 // A load that would fit into the budget is below that rate, and is not slowed down. Neither is any
-// load for a receiver that is gone, stuck, or slower than leastSpeed. If the log outgrows the
+// load for a receiver that is gone, stuck, or slower than times.LeastSpeed. If the log outgrows the
 // budget then, it is trimmed, and the receiver begins again. slowdown.go has a further bound.
 //
 // A receiver that is slower than the load falls behind again. So its pin follows it for some time
@@ -31,16 +32,6 @@ const (
 	// pinFactor is how many times longer than usual a log may become for others. In bytes, it may
 	// always become as long as Limits.PinBytes.
 	pinFactor = 8
-	// pinElections is for how many election timeouts a pin outlasts the last sign of its receiver.
-	// A replica whose journal is full is silent for some time.
-	pinElections = 20
-	// leastSpeed is what a receiver must take in a millisecond, on average, for the leader to slow
-	// down for it. Each entry counts as at least a full datagram, because bursts are limited in
-	// datagrams. Usual bursts at a round trip of 30 ms are more than twice as fast.
-	leastSpeed = 512
-	// saveSpeed is what a receiver is assumed to apply and save in a millisecond. It may be silent
-	// for that long.
-	saveSpeed = 16 << 10
 	// unpacedShare is the divisor of the budget for the part that is logged at full speed. The
 	// speed of a snapshot is not known well in its beginning.
 	unpacedShare = 4
@@ -74,7 +65,7 @@ type pin struct {
 	received   int
 	began      Time
 	// The leader slows down until grace after paceUntil. Progress moves paceUntil, by the time that
-	// it would take at leastSpeed. grace is for what the receiver is working on.
+	// it would take at times.LeastSpeed. grace is for what the receiver is working on.
 	paceUntil Time
 	grace     Duration
 	// behindAt is the last time at which an acknowledgement showed that it had not caught up.
@@ -87,7 +78,9 @@ func timeFor(bytes, speed int) Duration { return Duration(bytes) * wire.Millisec
 // holds reports whether the pin keeps entries of a log.
 func (p *pin) holds(now Time, log *oplog) bool { return now < p.until && p.op >= log.oldest() }
 
-func (p *pin) extend(now Time, t *Timing) { p.until = max(p.until, now.Add(pinElections*t.Election)) }
+func (p *pin) extend(now Time, t *Timing) {
+	p.until = max(p.until, now.Add(times.PinElections*t.Election))
+}
 
 // covers reports whether the pin stays as it is when the beginning of the snapshot at op is sent.
 // The request may be a late one. If it is not, the next one shows that.
@@ -109,7 +102,7 @@ func (p *pin) sent(now Time, piece *SnapshotPiece, offset, bytes int, t *Timing)
 	}
 	if offset > p.received {
 		p.earn(now, offset-p.received, t)
-		p.received, p.grace = offset, timeFor(bytes, leastSpeed)
+		p.received, p.grace = offset, timeFor(bytes, times.LeastSpeed)
 	}
 	if piece.Last {
 		p.stage = saving
@@ -119,16 +112,16 @@ func (p *pin) sent(now Time, piece *SnapshotPiece, offset, bytes int, t *Timing)
 
 // earn records progress. It counts for the future only as long as a pin lasts.
 func (p *pin) earn(now Time, bytes int, t *Timing) {
-	p.paceUntil = min(p.paceUntil.Add(timeFor(bytes, leastSpeed)), now.Add(pinElections*t.Election))
+	p.paceUntil = min(p.paceUntil.Add(timeFor(bytes, times.LeastSpeed)), now.Add(times.PinElections*t.Election))
 }
 
 // awaitSave gives the receiver time to apply and save what it has received: at least as long as it
 // took to receive it, because its node may be slow, or do the same for many shards. The log is kept
 // far longer than the leader slows down, because that costs only memory within the budget.
 func (p *pin) awaitSave(now Time, t *Timing) {
-	wait := max(timeFor(p.received, saveSpeed), min(now.Sub(p.began), timeFor(p.received, leastSpeed)))
+	wait := max(timeFor(p.received, times.SaveSpeed), min(now.Sub(p.began), timeFor(p.received, times.LeastSpeed)))
 	p.grace = max(p.grace, wait)
-	p.extend(now.Add(timeFor(p.received, leastSpeed)), t)
+	p.extend(now.Add(timeFor(p.received, times.LeastSpeed)), t)
 }
 
 // advance frees the entries up to op, which the receiver has, and returns their size.
@@ -186,7 +179,7 @@ func (t *tracker) followPin(now Time, f *progress, log *oplog) {
 	case p.stage != following, lacks > t.limits.KeepBytes, lacks >= burstBytes && now < f.repairingUntil:
 		p.follow(now, t.timing)
 	case now.Sub(p.behindAt) > t.throttleTime():
-		p.stage, p.until = caughtUp, min(p.until, now.Add(pinElections*t.timing.Election))
+		p.stage, p.until = caughtUp, min(p.until, now.Add(times.PinElections*t.timing.Election))
 	}
 }
 
@@ -199,7 +192,7 @@ func (t *tracker) watchPin(now Time, p *pin, lacks int, log *oplog) {
 			p.follow(now, t.timing)
 		}
 	}
-	if now.Sub(p.behindAt) < timeFor(p.size, leastSpeed) {
+	if now.Sub(p.behindAt) < timeFor(p.size, times.LeastSpeed) {
 		p.extend(now, t.timing)
 	}
 }
@@ -237,7 +230,7 @@ func (p *pin) horizon(now Time) float64 {
 		return age
 	}
 	expected := age * float64(p.size) / float64(max(p.received, 1))
-	return max(age, min(expected, float64(timeFor(p.size, leastSpeed))))
+	return max(age, min(expected, float64(timeFor(p.size, times.LeastSpeed))))
 }
 
 // pace returns how many nanoseconds the leader must take for each byte that it logs, or 0.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -247,9 +248,10 @@ func stuckReceiver(t *testing.T) string {
 	return wrong
 }
 
-// crawlingReceiver is far slower than leastSpeed, and so does not slow the leader down for long.
+// crawlingReceiver is far slower than times.LeastSpeed, and so does not slow the leader down for
+// long.
 func crawlingReceiver(t *testing.T) string {
-	u := newCatchingUp(t, catchUpCase{load: 2000, value: 1000, speed: leastSpeed / 8, room: 2 * pinBytes})
+	u := newCatchingUp(t, catchUpCase{load: 2000, value: 1000, speed: times.LeastSpeed / 8, room: 2 * pinBytes})
 	if got := u.pass(3000); got < 90 || u.longest > 3*pinBytes {
 		return fmt.Sprintf("%d %% of the load, and a log of %d bytes", got, u.longest)
 	}

@@ -3,6 +3,7 @@ package paxos
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -110,13 +111,9 @@ func emptied[T any](list []T) []T {
 	return list[:0]
 }
 
-const (
-	// keptChunkBytes bounds the growth of each half of a chunkBuffer. It holds a usual burst for
-	// two receivers. For a long burst, a half is as large as that.
-	keptChunkBytes = 2 * burstBytes
-	// chunksIdle is how long a chunkBuffer keeps its memory after its last use.
-	chunksIdle = wire.Second
-)
+// keptChunkBytes bounds the growth of each half of a chunkBuffer. It holds a usual burst for
+// two receivers. For a long burst, a half is as large as that.
+const keptChunkBytes = 2 * burstBytes
 
 // chunkBuffer is the memory for the parts of copies in a Ready. Without it, a transfer would
 // leave as much garbage as the snapshot is large, on both sides.
@@ -141,7 +138,7 @@ func (b *chunkBuffer) get(now Time, n int) []byte {
 // put frees the memory of the previous Ready, when the next one is returned.
 func (b *chunkBuffer) put(now Time) {
 	b.next, b.returned = b.returned[:0], b.next
-	if now.Sub(b.usedAt) > chunksIdle {
+	if now.Sub(b.usedAt) > times.ChunksIdle {
 		b.next = nil
 	}
 }

@@ -2,20 +2,12 @@ package paxos
 
 import (
 	"github.com/anodekv/anode/internal/paxos/fitness"
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
 // What a replica knows about the state of its group. It is for operators; the protocol does not
 // depend on it.
-
-const (
-	// silentAfter is the time without a message after which a member counts as silent. It is long
-	// enough to hide short events such as an election.
-	silentAfter = wire.Second
-	// outdatedAfter is how long a member must send messages of an earlier incarnation before it
-	// counts as outdated. Until then they may be delayed messages.
-	outdatedAfter = wire.Second
-)
 
 // Presence describes the state of a replica's group, as far as the replica knows it.
 type Presence struct {
@@ -150,7 +142,7 @@ func (p *presence) noteBehind(now Time, r ReplicaID, behind bool) {
 
 // bound returns for how long a member may be silent or behind before that is reported.
 func (p *presence) bound(t *Timing) Duration {
-	return max(silentAfter, 2*t.Election) + p.strain.patience.extra
+	return max(times.SilentAfter, 2*t.Election) + p.strain.patience.extra
 }
 
 // learnOwnIncarnation records which incarnation of this replica others know. A disk that has never
@@ -207,7 +199,7 @@ func (c *Core) Presence() Presence {
 func (c *Core) member(r ReplicaID, led bool) Member {
 	p, bound := &c.presence, c.presence.bound(&c.cfg.Timing)
 	present := func(at Time) bool { return c.now.Sub(at) <= bound }
-	if p.outdatedSince[r] != 0 && present(p.outdatedAt[r]) && p.outdatedAt[r].Sub(p.outdatedSince[r]) >= outdatedAfter {
+	if p.outdatedSince[r] != 0 && present(p.outdatedAt[r]) && p.outdatedAt[r].Sub(p.outdatedSince[r]) >= times.OutdatedAfter {
 		return Member{State: MemberOutdated, Since: p.outdatedSince[r]}
 	}
 	last := max(p.ledAt, p.heard[r])

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/rtt"
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -12,15 +13,9 @@ import (
 // follower's offload can answer it: it is armed only while the follower's status is Normal in the
 // view.
 
-const (
-	// maxReadRounds bounds the read-index rounds in flight. Under load, further reads share the
-	// next round.
-	maxReadRounds = 4
-	// probeTimeout is how long a round waits for the f followers that it has asked before it asks
-	// all, in addition to their round trip. It is shorter than a client waits before it sends its
-	// request again.
-	probeTimeout = 4 * wire.Millisecond
-)
+// maxReadRounds bounds the read-index rounds in flight. Under load, further reads share the next
+// round.
+const maxReadRounds = 4
 
 // ReadCounts counts the reads that a leader has confirmed.
 type ReadCounts struct {
@@ -84,7 +79,7 @@ func (x *readIndex) startRound(now Time, trip *rtt.Estimate) bool {
 		return false
 	}
 	x.nonce++
-	x.waiting.nonce, x.waiting.allAt = x.nonce, now.Add(trip.Timeout(probeTimeout))
+	x.waiting.nonce, x.waiting.allAt = x.nonce, now.Add(trip.Timeout(times.ProbeTimeout))
 	x.rounds, x.waiting = append(x.rounds, x.waiting), readRound{}
 	return true
 }
@@ -114,7 +109,7 @@ func (x *readIndex) timedOut(now Time, trip *rtt.Estimate) bool {
 	if len(x.rounds) == 0 || now < x.rounds[0].allAt {
 		return false
 	}
-	x.rounds[0].allAt = now.Add(trip.Timeout(probeTimeout))
+	x.rounds[0].allAt = now.Add(trip.Timeout(times.ProbeTimeout))
 	return true
 }
 

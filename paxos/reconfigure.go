@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -143,7 +144,7 @@ func (c *Core) seal(next []string) {
 func (c *Core) leadSealed(r *reconfigure) {
 	x := r.Origin.Op
 	if w := &c.lead.disks; w.asked < x {
-		w.asked, w.askedAt, c.disk.asked = x, c.now.Add(-writeOverdue), x
+		w.asked, w.askedAt, c.disk.asked = x, c.now.Add(-times.WriteOverdue), x
 		c.sendHeartbeat()
 	}
 	if r.diskOf(c.cfg.Name) == c.formation.DiskID {

@@ -5,14 +5,10 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/rtt"
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
 )
-
-// forwardAfter is how much longer than usual a proposal may be missing in the log before the
-// follower sends it to the leader. The client may have failed before the leader got it. Until it is
-// in the log, it keeps the follower from recording others that conflict.
-const forwardAfter = 10 * wire.Millisecond
 
 // proposals are the recorded proposals, and what the journal does not have of them yet.
 type proposals struct {
@@ -195,7 +191,7 @@ func (p *proposals) takeFreed() (cells []wire.Cell) {
 // forwardTime returns when a proposal that the log lacks now is to be sent to the leader. It
 // follows the round trip.
 func (p *proposals) forwardTime(now Time) Time {
-	return now.Add(min(p.lag.Timeout(forwardAfter), max(forwardAfter, p.cfg.Timing.RetransmitMax)))
+	return now.Add(min(p.lag.Timeout(times.ForwardAfter), max(times.ForwardAfter, p.cfg.Timing.RetransmitMax)))
 }
 
 // proposalLag measures by how much proposals precede their log entries at a follower. That is up to

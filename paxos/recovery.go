@@ -1,6 +1,9 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"github.com/anodekv/anode/internal/paxos/times"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // Recovery of a replica that has lost its state (VR Revisited, section 4.3, with the crash vectors
 // of DISC 2017). It must not vote or acknowledge anything before it holds all entries that it, or
@@ -110,7 +113,7 @@ func (c *Core) stepRecover(m *Message, r *Recover) {
 	}
 	if m.Sender == c.members.leader(c.promised) {
 		// The leader has lost its state, so this replica need not wait for it any longer.
-		c.detector.heard = c.now.Add(-2 * maxElections * c.cfg.Timing.Election)
+		c.detector.heard = c.now.Add(-2 * times.MaxElections * c.cfg.Timing.Election)
 	}
 	reply := RecoverReply{Nonce: r.Nonce, Vector: c.vector, Level: c.level.applied}
 	c.tell(m.Sender, wire.KindRecoverReply, recoverReplyBody.Append(nil, &reply))

@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/paxos/times"
 
 // A member that lags may slow its group down to a quarter of the rate that the log had before. If
 // it needs more, an operator is told.
@@ -8,11 +8,7 @@ import "github.com/anodekv/anode/paxos/wire"
 // Without room in an archive the leader slows down as far as it must. All that the member misses
 // has to fit into memory then, so that even a fast one might never catch up otherwise.
 
-const (
-	maxSlowdown = 4
-	// ratePeriod is the time over which the rate of the log is measured.
-	ratePeriod = wire.Second
-)
+const maxSlowdown = 4
 
 // slowdown measures the rate of a leader's log, and bounds how much it is reduced.
 type slowdown struct {
@@ -26,7 +22,7 @@ type slowdown struct {
 
 // logged counts an entry, and whether the next one has to wait.
 func (s *slowdown) logged(now Time, bytes int, delayed bool) {
-	if length := now.Sub(s.began); length >= ratePeriod {
+	if length := now.Sub(s.began); length >= times.RatePeriod {
 		rate := float64(s.bytes) / float64(length)
 		if s.delayed {
 			rate = max(rate, s.usual)

@@ -1,5 +1,7 @@
 package paxos
 
+import "github.com/anodekv/anode/internal/paxos/times"
+
 // Strain. On a busy machine processes wait for the processor, for longer than the election timeout.
 // A new leader would wait just as long, and each change adds synced writes and repeated requests.
 // Two rules keep the leader:
@@ -12,13 +14,9 @@ package paxos
 // No safety property depends on a timeout, except for the lease, which does not change.
 
 const (
-	// maxElections bounds the timeout, in election timeouts. A longer silence is an outage.
-	maxElections = 10
 	// A silence is long from half an election timeout on. The timeout grows by silenceFactor times
 	// the rest.
 	silenceFactor = 4
-	// repeatElections is within how many election timeouts a silence counts as repeated.
-	repeatElections = 50
 	// easeDivisor is the divisor of the passing time by which the timeout shrinks again.
 	easeDivisor = 20
 )
@@ -41,12 +39,12 @@ func (s *strain) extra(now Time) Duration { return max(0, s.added-now.Sub(s.adde
 // heard records a message of a replica whose last one has arrived at the time since.
 func (s *strain) heard(now, since Time, election Duration) {
 	silence := now.Sub(since) - s.patience.extra
-	if silence <= election/2 || silence > maxElections*election {
+	if silence <= election/2 || silence > times.MaxElections*election {
 		return
 	}
 	// Silences that overlap have one cause.
-	if last := s.silenceEnded; last != 0 && last <= since && now.Sub(last) <= repeatElections*election {
-		s.added, s.addedAt = max(s.extra(now), min(silenceFactor*(silence-election/2), (maxElections-1)*election)), now
+	if last := s.silenceEnded; last != 0 && last <= since && now.Sub(last) <= times.RepeatElections*election {
+		s.added, s.addedAt = max(s.extra(now), min(silenceFactor*(silence-election/2), (times.MaxElections-1)*election)), now
 	}
 	s.silenceEnded = now
 }
@@ -54,7 +52,7 @@ func (s *strain) heard(now, since Time, election Duration) {
 // overdue reports whether a replica that was heard at a time counts as failed.
 func (s *strain) overdue(now, heard Time, timeout, election Duration) bool {
 	silence := now.Sub(heard) - s.patience.extra
-	return silence > timeout+s.extra(now) && (now >= s.listenUntil || silence > maxElections*election)
+	return silence > timeout+s.extra(now) && (now >= s.listenUntil || silence > times.MaxElections*election)
 }
 
 // Strain returns by how much this replica's timeouts are longer because the machines are busy, or

@@ -1,5 +1,7 @@
 package paxos
 
+import "github.com/anodekv/anode/internal/paxos/times"
+
 // What is kept for a replica that lags. The log may exceed its limits for it, because to send
 // entries is cheaper than to send a snapshot. If the log has become long that way, the leader slows
 // down. A replica that is too slow even then gets a snapshot, for which pin.go has the rules.
@@ -10,13 +12,9 @@ const (
 	// throttledBytes is what a throttled leader logs in a millisecond. A replica that lacks large
 	// entries is sent paceBytes in the same time, so it catches up.
 	throttledBytes = paceBytes / 2
-	// throttleHeartbeats is for how many heartbeats the throttle lasts after it has caught up.
-	throttleHeartbeats = 3
 	// lagEntryBytes is the least average size of the entries that are kept for a follower that
 	// lags. A burst has a limited number of entries, so with smaller ones a snapshot is faster.
 	lagEntryBytes = 4 << 10
-	// lagElections is for how many election timeouts the log is kept for a silent follower.
-	lagElections = 5
 )
 
 // repairing reports whether a follower lacks at least a burst of the log that is kept for it, and
@@ -35,7 +33,7 @@ func (t *tracker) keepsLogFor(now Time, p *progress, log *oplog) bool {
 	}
 	return p.known && p.acked >= log.base && p.acked+Op(t.limits.KeepEntries) >= log.delivered &&
 		log.kept >= int(log.delivered-log.base)*lagEntryBytes &&
-		now.Sub(p.heard) <= lagElections*t.timing.Election
+		now.Sub(p.heard) <= times.LagElections*t.timing.Election
 }
 
 // trim shortens a log that exceeds its limits, except for the entries that are kept for others.
@@ -70,7 +68,7 @@ type throttle struct {
 	entries   uint64 // see [Core.Throttled]
 }
 
-func (t *tracker) throttleTime() Duration { return throttleHeartbeats * t.timing.Heartbeat }
+func (t *tracker) throttleTime() Duration { return times.ThrottleHeartbeats * t.timing.Heartbeat }
 
 // adjustThrottle starts the throttle when the log has become long because a replica catches up. It
 // ends when all have been in step for some heartbeats. A follower that has just caught up has often

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -85,10 +86,10 @@ type Timing struct {
 // within 100 to 200 ms.
 func DefaultTiming() Timing {
 	return Timing{
-		Heartbeat:     10 * wire.Millisecond,
-		Election:      100 * wire.Millisecond,
-		Retransmit:    10 * wire.Millisecond,
-		RetransmitMax: 160 * wire.Millisecond,
+		Heartbeat:     times.DefaultHeartbeat,
+		Election:      times.DefaultElection,
+		Retransmit:    times.DefaultRetransmit,
+		RetransmitMax: times.DefaultRetransmitMax,
 		DriftPPM:      2000, // quartz is off by up to 100, and time daemons slew by up to 500 more, either way
 	}
 }

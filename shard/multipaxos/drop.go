@@ -1,6 +1,7 @@
 package multipaxos
 
 import (
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
@@ -43,7 +44,7 @@ func (m *memory) postpones(t replica.Instant, f *wire.Frame) bool {
 	case f.Kind == wire.KindScan && e.state.Dropped():
 		var q txn.ScanRequest
 		if txn.ScanRequestBody.Decode(f.Body, &q) == nil && q.Copy {
-			x.asked = t.Now.Sub(x.stagedAt) > snapshotIdle
+			x.asked = t.Now.Sub(x.stagedAt) > times.SnapshotIdle
 			return true
 		}
 	}

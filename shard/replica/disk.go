@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos"
 )
 
@@ -55,7 +56,7 @@ func Boot(disk Disk, first paxos.Promise) (paxos.Promise, error) {
 	p = p.NextIncarnation()
 	err = disk.Save(p)
 	for errors.Is(err, ErrDiskHangs) { // a starting replica has nothing else to do
-		time.Sleep(time.Duration(saveEvery))
+		time.Sleep(time.Duration(times.SaveEvery))
 		err = disk.Save(p)
 	}
 	return p, err

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/paxos/fitness"
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -47,7 +48,7 @@ func stallsInTurns() string {
 	r.fitness.Enter(0, fitness.Config{Members: 3, Heartbeat: 10 * ms, Election: 100 * ms})
 	var now wire.Time
 	for range 100 {
-		if r.tickAt = now.Add(tickEvery); r.BeforeWait(now) != 0 {
+		if r.tickAt = now.Add(times.TickEvery); r.BeforeWait(now) != 0 {
 			return "it waits for an op that is chosen"
 		}
 		now = now.Add(20 * ms)

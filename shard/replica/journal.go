@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -57,7 +58,7 @@ func (r *Replica) record(t Instant, d *duties) bool {
 	if err := r.append(d.Journal); err != nil {
 		r.counters.JournalFailures++
 		r.fitness.Paused(t.Now)
-		r.withhold(t, d, fmt.Errorf("the log is not saved: %w", err), journalEvery)
+		r.withhold(t, d, fmt.Errorf("the log is not saved: %w", err), times.JournalEvery)
 		return false
 	}
 	if d.Journal.Enter != nil {

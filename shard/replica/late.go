@@ -2,6 +2,7 @@ package replica
 
 import (
 	"github.com/anodekv/anode/internal/paxos/fitness"
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -28,7 +29,7 @@ type processorClock struct {
 // since returns the time that was used since the last reading, or 0 if that was less than a tick
 // ago.
 func (c *processorClock) since(now wire.Time) wire.Duration {
-	if c.read == nil || now.Sub(c.at) < tickEvery {
+	if c.read == nil || now.Sub(c.at) < times.TickEvery {
 		return 0
 	}
 	before := c.used
@@ -40,7 +41,7 @@ func (c *processorClock) since(now wire.Time) wire.Duration {
 // turn took long, or the replica has paused.
 func (r *Replica) reportLate(t Instant) {
 	used := r.processor.since(t.Now)
-	if by := t.Now.Sub(r.dueAt); r.dueAt != 0 && by > tickEvery {
+	if by := t.Now.Sub(r.dueAt); r.dueAt != 0 && by > times.TickEvery {
 		if e, ok := r.engine.(lenient); ok {
 			e.Late(t, by)
 		}

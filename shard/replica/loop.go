@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/transport"
 )
 
@@ -55,7 +56,7 @@ func (l *Loop) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		wait := l.replica.BeforeWait(now.Now)
 		if asked {
-			wait = min(wait, tickEvery)
+			wait = min(wait, times.TickEvery)
 		}
 		turn, err := l.receive(now, in, time.Duration(wait))
 		l.replica.AfterWait()

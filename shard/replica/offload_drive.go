@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -385,7 +386,7 @@ func (r *Replica) broadcast(f *wire.Frame) (via wire.Addr, ok bool) {
 // when an op is chosen. If that has happened before, the next turn is due.
 func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 	if r.withheld != nil {
-		return tickEvery
+		return times.TickEvery
 	}
 	if r.members.left || r.cfg.Differed {
 		return wire.Second

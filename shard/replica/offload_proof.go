@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -34,9 +35,6 @@ const (
 const proofBodyBytes = 8
 
 const (
-	// proofEvery is the time between two rounds. After a miss the next one follows proofAgain after
-	// the answer.
-	proofEvery, proofAgain = 200 * wire.Millisecond, 10 * wire.Millisecond
 	// proofMisses in a row are a fault. A network that loses a fifth of all packets causes so many
 	// once in 200,000 rounds. Entries avoid the offload from the first miss on.
 	proofMisses = 12
@@ -46,8 +44,6 @@ const (
 	unseenRounds = 3
 	// silentRounds without an answer end what is known about a member.
 	silentRounds = 5
-	// The pause between a follower's trials doubles from trialEvery to trialMax.
-	trialEvery, trialMax = wire.Second, 30 * wire.Second
 )
 
 // provable is an [Offload] on a real network, where it can fail. Package offload describes the
@@ -156,8 +152,8 @@ func (r *Replica) prove(t Instant) {
 		}
 	}
 	// All replicas of a node test at the same moments, so that an idle node wakes up once.
-	next := t.Now.Add(proofEvery * 3 / 2)
-	p.due = next - next%wire.Time(proofEvery)
+	next := t.Now.Add(times.ProofEvery * 3 / 2)
+	p.due = next - next%wire.Time(times.ProofEvery)
 	if p.ack.off && t.Now >= p.ack.trialAt {
 		p.ack.off, p.checks = false, [wire.MaxReplicas]check{}
 	}
@@ -309,7 +305,7 @@ func (r *Replica) stepProof(t Instant, f *wire.Frame) {
 		r.stepAnswer(t, f)
 	case mark == proofTrains && round == p.round && r.offload.leads && f.View == r.offload.term.View:
 		if p.leader.trains.answered(f, round) {
-			p.due = min(p.due, t.Now.Add(proofAgain))
+			p.due = min(p.due, t.Now.Add(times.ProofAgain))
 		}
 	}
 }
@@ -356,12 +352,12 @@ func (r *Replica) stepAnswer(t Instant, f *wire.Frame) {
 	case !o.armed || p.testing != OffloadAck || f.Sender != o.term.Leader || f.Incarnation != o.term.Vector[f.Sender]:
 		return
 	case first && !arrived: // a test comes with each answer, and the next shows it
-		p.due = min(p.due, t.Now.Add(proofAgain))
+		p.due = min(p.due, t.Now.Add(times.ProofAgain))
 	default:
 		r.judgeReplies(t, c, arrived)
 	}
 	if c.misses > 0 && c.misses < proofMisses {
-		p.due = min(p.due, t.Now.Add(proofAgain))
+		p.due = min(p.due, t.Now.Add(times.ProofAgain))
 	}
 }
 
@@ -382,7 +378,7 @@ func (r *Replica) judgeReplies(t Instant, c *check, arrived bool) {
 	if c.misses++; c.misses < proofMisses && !(p.ack.failed && c.misses >= trialMisses) {
 		return
 	}
-	p.ack.failed, p.ack.off, p.ack.pause = true, true, min(max(2*p.ack.pause, trialEvery), trialMax)
+	p.ack.failed, p.ack.off, p.ack.pause = true, true, min(max(2*p.ack.pause, times.TrialEvery), times.TrialMax)
 	p.ack.trialAt = t.Now.Add(p.ack.pause)
 	if passedUp := p.ack.passedUp+1 >= p.round; passedUp || p.replies.from == 0 {
 		p.kernel.Failed(OffloadAck, r.offload.term.Leader, passedUp)

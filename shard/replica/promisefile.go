@@ -17,6 +17,7 @@ import (
 
 	"github.com/anodekv/anode/internal/base/fsync"
 	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -166,17 +167,13 @@ func (p *PromiseFile) Save(promise paxos.Promise) error {
 // that is not. So every sync follows a write of the same block.
 func (p *PromiseFile) write(block int, b []byte) error {
 	f := p.file
-	return p.writer.do(diskPatience, func() error {
+	return p.writer.do(time.Duration(times.DiskPatience), func() error {
 		if _, err := f.WriteAt(b, int64(block)*promiseBlock); err != nil {
 			return err
 		}
 		return syncData(f)
 	})
 }
-
-// diskPatience is how long a write may take before the disk counts as failed. Meanwhile the replica
-// does nothing else and does not even answer health checks, so that a supervisor might end it.
-const diskPatience = time.Second
 
 // ErrDiskHangs says that a disk has not completed a write yet. Saves fail until it has.
 var ErrDiskHangs = errors.New("the disk does not answer")

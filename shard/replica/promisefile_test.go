@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A disk that hangs delays nobody for longer than diskPatience. It gets no second write before it
-// has completed the first, and is used again when it has.
+// A disk that hangs delays nobody for longer than times.DiskPatience. It gets no second write
+// before it has completed the first, and is used again when it has.
 func TestADiskThatHangsIsNotWaitedFor(t *testing.T) {
 	var w writer
 	answers, writes := make(chan struct{}), 0

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -26,17 +27,6 @@ import (
 // ErrReload ends a replica whose engine needs data that only the journal has. Its owner starts it
 // again, as after a crash.
 var ErrReload = errors.New("replica: the state must be loaded from the journal")
-
-// saveEvery is how often to try again to save a promise.
-const saveEvery = 250 * wire.Millisecond
-
-// journalEvery is how often to try again to write to a journal without room.
-const journalEvery = 5 * wire.Millisecond
-
-// shortPause is for how long datagrams are left in the transport while the journal has no room.
-// Under a load of large values that happens often, and a follower that dropped them would need a
-// snapshot.
-const shortPause = 250 * wire.Millisecond
 
 // duties are the actions that an engine asks for, and the results that it gets afterwards.
 type duties struct {
@@ -86,7 +76,7 @@ func (w *withheld) copyMessages(d *Ready) {
 // awaitsRoom reports whether the replica has just begun to wait for room in its journal.
 func (r *Replica) awaitsRoom(now wire.Time) bool {
 	w := r.withheld
-	return w != nil && w.Journal != nil && now.Sub(w.since) < shortPause
+	return w != nil && w.Journal != nil && now.Sub(w.since) < times.ShortPause
 }
 
 // standsStill tries to save the promise again when it is time, and reports whether the replica
@@ -133,7 +123,7 @@ func (r *Replica) keep(t Instant, d *duties) bool {
 	if d.Persist != nil {
 		if err := r.disk.Save(*d.Persist); err != nil {
 			r.counters.PromiseFailures++
-			r.withhold(t, d, fmt.Errorf("the promise of view %d is not saved: %w", d.Persist.View, err), saveEvery)
+			r.withhold(t, d, fmt.Errorf("the promise of view %d is not saved: %w", d.Persist.View, err), times.SaveEvery)
 			if !r.withheld.reported {
 				r.withheld.reported = true
 				r.tellDisk(r.withheld.err)

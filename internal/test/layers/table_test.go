@@ -56,7 +56,7 @@ var table = []row{
 	// Tests switch on the overwriting of freed slots for their whole process.
 	{packages: []string{"./internal/txn/slab"}, never: with(without(core, "sync/..."), "sync"), pure: true},
 	{packages: []string{"./internal/txn/directory", "./internal/shard/gossip"}, never: coreWithAddresses, pure: true},
-	{packages: []string{"./txn/...", "./internal/txn/...", "./internal/paxos/coder", "./internal/paxos/pathmtu", "./internal/paxos/rtt",
+	{packages: []string{"./txn/...", "./internal/txn/...", "./internal/paxos/coder", "./internal/paxos/pathmtu", "./internal/paxos/rtt", "./internal/paxos/times",
 		"./internal/paxos/feature", "./internal/paxos/fitness", "./internal/access/rights", "./bpf/model", "./shard/status"}, never: core, pure: true},
 
 	// The replica loop knows the offload only through an interface that it declares itself.
