@@ -2,22 +2,16 @@ package multipaxos
 
 import (
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-const (
-	// leastStep is the smallest jump of the group's wall clocks that counts as a step. Delayed
-	// messages cause smaller ones.
-	leastStep = participant.MaxAhead
-	// driftDivisor is the divisor of the passed time by which the wall clocks and the boot-time
-	// clock may drift apart. The steady clock follows the wall clocks at that rate.
-	driftDivisor = 16
-	// freshWithin is how old an entry may be to tell a follower the present time.
-	freshWithin = wire.Duration(leastStep / 2)
-)
+// driftDivisor is the divisor of the passed time by which the wall clocks and the boot-time
+// clock may drift apart. The steady clock follows the wall clocks at that rate.
+const driftDivisor = 16
 
 // steadyClock continues the shard's steady clock (see package participant) with the boot-time
 // clock. So a leader notices the steps of the wall clocks, also those during its election.
@@ -36,11 +30,11 @@ func (c *steadyClock) compare(now wire.Time, wall txn.Timestamp) (stepped bool) 
 	passed := txn.Timestamp(max(now.Sub(c.at), 0))
 	c.time, c.at = c.time+passed, now
 	off, drift := wall-c.shift-c.time, passed/driftDivisor
-	if max(off, -off) <= leastStep+drift {
+	if max(off, -off) <= times.LeastStep+drift {
 		c.time += min(max(off, -drift), drift)
 		return false
 	}
-	if c.shift += off; max(c.shift, -c.shift) <= leastStep {
+	if c.shift += off; max(c.shift, -c.shift) <= times.LeastStep {
 		c.shift = 0 // the step undoes the earlier ones, and the rest is an error of measurement
 	}
 	c.time = wall - c.shift
@@ -62,7 +56,7 @@ func (e *Engine) watchSteps(now wire.Time) {
 			// A clock that is behind the log says nothing about the time that has passed since. If
 			// fewer than a majority are, another one counts.
 			trusted := wall
-			if wall-c.shift < last-leastStep {
+			if wall-c.shift < last-times.LeastStep {
 				trusted = txn.Timestamp(e.core.LatestWall(now))
 			}
 			c.time, c.at = max(trusted-c.shift, last), now
@@ -76,7 +70,7 @@ func (e *Engine) watchSteps(now wire.Time) {
 // followSteady reads the steady clock from the last entry, unless that is old.
 func (e *Engine) followSteady(now wire.Time) {
 	if c := &e.steady; !c.leads {
-		if last, shift := e.state.Steady(); e.core.Shows(now, int64(last+shift), freshWithin) {
+		if last, shift := e.state.Steady(); e.core.Shows(now, int64(last+shift), times.FreshWithin) {
 			c.time, c.at = last, now
 		}
 	}

@@ -3,6 +3,7 @@ package concurrency
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -15,15 +16,8 @@ import (
 //   - A locked key stays, and further Prepares wait for the Sweep. Otherwise the key would never
 //     expire while the transactions that read it overlap.
 
-const (
-	// SweepInterval is the shortest time between two Sweeps for which nobody waits.
-	SweepInterval = wire.Millisecond
-	// heldRest is the pause for each key that a search has passed over. So searches take a small
-	// share of the time, however many such keys there are.
-	heldRest = 4 * wire.Microsecond
-	// maxLockedDue bounds the keys at which Prepares wait for a Sweep.
-	maxLockedDue = 16
-)
+// maxLockedDue bounds the keys at which Prepares wait for a Sweep.
+const maxLockedDue = 16
 
 // expiry is the state of the removal of expired keys.
 type expiry struct {
@@ -50,9 +44,9 @@ func (e *expiry) lockedIn(work *txn.Work) (key []byte, found bool) {
 func (m *Manager) NextSweep() (at wire.Time, awaited, ok bool) {
 	e := &m.expiry
 	if e.freed || slices.ContainsFunc(m.turns.granted, expires) {
-		return e.rested.Add(-SweepInterval), true, !e.sweeping // a short pause can come later
+		return e.rested.Add(-times.SweepInterval), true, !e.sweeping // a short pause can come later
 	}
-	return e.rested.Add(SweepInterval), false, !e.sweeping
+	return e.rested.Add(times.SweepInterval), false, !e.sweeping
 }
 
 func expires(p *Turn) bool { return p.Purpose == forExpiry }
@@ -72,7 +66,7 @@ func (m *Manager) PlanSweep(now wire.Time, until txn.Timestamp, canSpare bool) (
 			e.locked = append(e.locked, turn.Key(key))
 		}
 		if locked {
-			e.rested = e.rested.Add(heldRest)
+			e.rested = e.rested.Add(times.HeldRest)
 		}
 		return locked
 	})

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -115,5 +116,7 @@ func writesTwice(writes []txn.Write, key []byte) bool {
 }
 
 func (m *Manager) forgetCoolKeys(now wire.Time) {
-	maps.DeleteFunc(m.hot, func(_ string, found wire.Time) bool { return now.Sub(found) >= max(ContendedTime, 2*m.handOver()) })
+	maps.DeleteFunc(m.hot, func(_ string, found wire.Time) bool {
+		return now.Sub(found) >= max(times.ContendedTime, 2*m.handOver())
+	})
 }

@@ -3,6 +3,7 @@ package concurrency
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -116,7 +117,7 @@ func (m *Manager) Applied(now wire.Time, c *Command, valid bool, lostAt []byte) 
 // Sweep, time must pass before the next one.
 func (m *Manager) Drop(c *Command) {
 	if m.leave(c); c.Kind == wire.KindSweep {
-		m.expiry.rested = m.expiry.rested.Add(2 * SweepInterval)
+		m.expiry.rested = m.expiry.rested.Add(2 * times.SweepInterval)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -15,13 +16,9 @@ import (
 // reservations, so these delay only other turns. A transaction has only one such read.
 
 const (
-	// ContendedTime is for how long after the last conflict or wait a key is reserved by reads.
-	ContendedTime = 100 * wire.Millisecond
 	// MaxUnwritten is the number of transactions in a row that only read a key, after which it is
 	// not contended any more. Readers need not take turns.
 	MaxUnwritten = 4
-	// MaxQueueTime is the wait after which a read is answered without a reservation.
-	MaxQueueTime = wire.Second
 	maxContended = 1024 // keys
 )
 
@@ -90,7 +87,7 @@ func (m *Manager) Reserve(now wire.Time, p *Turn) bool { return m.turns.add(now,
 // keepsWaiting reports whether a read still wants its reservation. Keys stay contended while reads
 // wait for them.
 func (m *Manager) keepsWaiting(now wire.Time, p *Turn) (wanted bool) {
-	until := p.heard.Add(MaxQueueTime)
+	until := p.heard.Add(times.MaxQueueTime)
 	for _, r := range p.Written {
 		if k := m.contended.keys[string(r.Start)]; k != nil {
 			if wanted = now < until; p.blocker != nil {
@@ -178,12 +175,12 @@ func (m *Manager) forgetCalmKeys(now wire.Time) {
 	if now < s.forgetAt {
 		return
 	}
-	s.forgetAt = now.Add(ContendedTime)
+	s.forgetAt = now.Add(times.ContendedTime)
 	for _, p := range m.turns.places {
 		if p.queued && p.Purpose == forReservation {
 			m.keepsWaiting(now, p)
 		}
 	}
-	maps.DeleteFunc(s.keys, func(_ string, k *contention) bool { return now.Sub(k.last) >= max(ContendedTime, 2*m.handOver()) })
+	maps.DeleteFunc(s.keys, func(_ string, k *contention) bool { return now.Sub(k.last) >= max(times.ContendedTime, 2*m.handOver()) })
 	m.forgetCoolKeys(now)
 }

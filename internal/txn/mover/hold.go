@@ -4,15 +4,9 @@ import (
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-)
-
-// A source holds back transactions for firstHold. If that is too short for its disks and its
-// network, it tries again for twice as long, up to longestHold.
-const (
-	firstHold   = 50 * wire.Millisecond
-	longestHold = 32 * firstHold
 )
 
 // holdBack keeps transactions in the slots of a move out of the log: at its end, and while they
@@ -36,7 +30,7 @@ func (m *Mover) Ending() bool { return m.source.hold.active() && m.source.hold.f
 // begin begins a hold unless there is one, or the last one has just failed.
 func (h *holdBack) begin(t *term, set slots.Set) {
 	if !h.active() && t.at.Now >= h.next {
-		h.length = max(h.length, firstHold)
+		h.length = max(h.length, times.FirstHold)
 		h.slots, h.until, h.proposed, h.answered = set, t.at.Now.Add(h.length), t.at.Proposed, false
 	}
 }
@@ -64,7 +58,7 @@ func (m *Mover) EndHold(now wire.Time) duty.List {
 	if h.final {
 		h.next = now.Add(2*h.length + wire.Duration(m.cfg.Rand.Int64N(int64(2*h.length))))
 	}
-	h.length = min(2*h.length, longestHold)
+	h.length = min(2*h.length, times.LongestHold)
 	h.end(m.term)
 	return m.duties.Take()
 }

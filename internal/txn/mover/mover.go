@@ -13,6 +13,7 @@ import (
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/internal/txn/recovery"
 	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -20,13 +21,6 @@ import (
 )
 
 const (
-	// lookEvery is how often a leader compares its slots with the directory, if it is awake anyway
-	// or has something to do. Otherwise it wakes for that after idleLook.
-	lookEvery = 50 * wire.Millisecond
-	idleLook  = wire.Second
-	// movePatience is how long each side of a move waits for the other.
-	movePatience = 10 * wire.Second
-
 	defaultMoveBytes  = 256 << 20
 	defaultBatchBytes = 1 << 20
 )
@@ -106,7 +100,7 @@ func (m *Mover) Tick(at Moment, d *directory.Directory) duty.List {
 	m.reclaim.check(d)
 	look, moves := m.at.Now >= m.lookAt, m.State.Level() >= feature.Slots
 	if look {
-		m.lookAt = m.at.Now.Add(lookEvery)
+		m.lookAt = m.at.Now.Add(times.LookEvery)
 		m.publish(d)
 	}
 	switch {
@@ -130,7 +124,7 @@ func (m *Mover) Tick(at Moment, d *directory.Directory) duty.List {
 func (m *Mover) Deadline(now wire.Time) (wire.Time, bool) {
 	o, at := m.State.Ownership(), m.lookAt
 	if o.Out.Number == 0 && len(o.Foreign) == 0 && !m.reclaim.doubts {
-		at = at.Add(idleLook)
+		at = at.Add(times.IdleLook)
 	}
 	for _, t := range [...]wire.Time{m.source.restUntil, m.source.hold.until} {
 		if t > now {
@@ -208,7 +202,7 @@ func (m *Mover) addOrRetire(d *directory.Directory) {
 		// Until then clients can ask for the outcomes of their transactions.
 		m.retireAt = m.at.Now.Add(m.cfg.SessionTimeout)
 	case m.at.Now >= m.retireAt && len(o.Foreign) == 0:
-		m.retireAt = m.at.Now.Add(recovery.OrphansInterval)
+		m.retireAt = m.at.Now.Add(times.OrphansInterval)
 		m.proposeStep(move.Step{Action: move.Retire}, m.wake)
 	}
 }

@@ -2,6 +2,7 @@ package mover
 
 import (
 	"github.com/anodekv/anode/internal/txn/move"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -13,8 +14,6 @@ const (
 	tightDivisor = 4
 	// returnDivisor is the divisor of the retention in which a snapshot read finds a new leader.
 	returnDivisor = 8
-	// purgePause is the time between two purges, which the shard has for its clients.
-	purgePause = 5 * wire.Millisecond
 	// manyVersions is how many old versions one Collect removes, see package participant.
 	manyVersions = 512
 )
@@ -82,7 +81,7 @@ func (p *purger) tick() {
 		}
 		body := move.PurgeBody.Append(nil, &m)
 		p.last = participant.Encode(wire.KindPurge, body)
-		p.proposeThen(wire.KindPurge, body, true, func() { p.lookAt = min(p.lookAt, p.at.Now.Add(purgePause)) })
+		p.proposeThen(wire.KindPurge, body, true, func() { p.lookAt = min(p.lookAt, p.at.Now.Add(times.PurgePause)) })
 	}
 }
 

@@ -9,16 +9,13 @@ import (
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/internal/txn/recovery"
 	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
 )
 
 const (
-	// busyPause is the pause before a batch is repeated that the target could not take, and
-	// fullPause that before another move if a single slot did not fit.
-	busyPause = 50 * wire.Millisecond
-	fullPause = 60 * wire.Second
 	// leastRoomDivisor is the divisor of the memory limit that a move may have at a full source.
 	// Its target is usually on other nodes.
 	leastRoomDivisor = 16
@@ -198,7 +195,7 @@ func (s *source) mayRelease(out *move.Outgoing) bool {
 		return false
 	}
 	for _, id := range s.State.PreparedIn(out.Slots) {
-		if s.at.Now.Sub(s.holder(id).Since) > longestHold {
+		if s.at.Now.Sub(s.holder(id).Since) > times.LongestHold {
 			s.waits = "a transaction in the slots waits for another shard"
 			return false
 		}
@@ -247,7 +244,7 @@ func (s *source) receive(from route.Target, body []byte) bool {
 		s.Others.Repeat(s.at.Now, a.request, from, m.Reason, m.View)
 	case m.Verdict == move.Busy || m.Verdict == move.Full:
 		a.request.Answered(s.at.Now, from.Replica)
-		s.Others.Postpone(s.at.Now, a.request, busyPause)
+		s.Others.Postpone(s.at.Now, a.request, times.BusyPause)
 		a.reply, s.waits = m, fmt.Sprintf("shard %d %s", from.Group, m.Detail)
 	default:
 		a.request.Answered(s.at.Now, from.Replica)
@@ -270,17 +267,17 @@ func (s *source) rest(took wire.Duration) wire.Duration {
 	case s.hold.active() || s.State.Ownership().Out.Released != 0 || a.copy.Backlog() > s.cfg.BatchBytes/2:
 		return 0
 	case a.copy.Walked() && (s.waits != "" || s.at.Now < s.hold.next):
-		return busyPause
+		return times.BusyPause
 	case a.copy.Walked() || a.sentAt == s.State.Applied() || s.at.Idle:
 		return 0
 	}
-	return 2 * min(took, busyPause)
+	return 2 * min(took, times.BusyPause)
 }
 
 // stuck reports whether the Release or a batch has waited for too long. A target that answers may
 // wait for a purge.
 func (s *source) stuck() bool {
-	a, patience := &s.attempt, movePatience
+	a, patience := &s.attempt, times.MovePatience
 	if a.blockedAt != 0 && s.at.Now.Sub(a.blockedAt) > patience {
 		return true
 	}
@@ -293,11 +290,11 @@ func (s *source) stuck() bool {
 func (s *source) cancel(out *move.Outgoing) {
 	m := s.load(out)
 	if s.attempt.blockedAt != 0 { // other sources get a turn at the target
-		s.restUntil = s.at.Now.Add(movePatience)
+		s.restUntil = s.at.Now.Add(times.MovePatience)
 	}
 	if s.attempt.reply.Verdict == move.Full {
 		if s.maxSlots = (out.Slots.Count() + 1) / 2; out.Slots.Count() == 1 {
-			s.restUntil = s.at.Now.Add(fullPause)
+			s.restUntil = s.at.Now.Add(times.FullPause)
 		}
 	}
 	s.stop()
@@ -331,7 +328,7 @@ func (s *source) targetRemoved(out *move.Outgoing, target slots.Fact) {
 
 // waitsFor says what keeps the source from going on.
 func (s *source) waitsFor(now wire.Time) string {
-	if a := &s.attempt; a.request != nil && a.reply.Verdict == 0 && now.Sub(a.request.Begun()) > idleLook {
+	if a := &s.attempt; a.request != nil && a.reply.Verdict == 0 && now.Sub(a.request.Begun()) > times.IdleLook {
 		return fmt.Sprintf("shard %d does not answer", a.request.Group.ID)
 	}
 	return s.waits

@@ -6,6 +6,7 @@ import (
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/move"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -30,7 +31,7 @@ type target struct {
 func (t *target) tick() {
 	switch in := &t.State.Ownership().In; {
 	case in.Attempt != t.attempt:
-		t.attempt, t.dropAt = in.Attempt, t.at.Now.Add(movePatience)
+		t.attempt, t.dropAt = in.Attempt, t.at.Now.Add(times.MovePatience)
 	case in.Attempt != 0 && t.at.Now >= t.dropAt:
 		t.proposeStep(move.Step{Action: move.Drop, Attempt: in.Attempt}, t.wake)
 	}
@@ -83,7 +84,7 @@ func (t *target) hear(m *move.Load) {
 		t.proposeStep(move.Step{Action: move.Drop, Attempt: in.Attempt}, t.wake)
 	case in.Source != m.Source || m.Attempt < in.Attempt:
 	case m.Attempt == in.Attempt && !m.Cancelled:
-		t.attempt, t.dropAt = in.Attempt, t.at.Now.Add(movePatience)
+		t.attempt, t.dropAt = in.Attempt, t.at.Now.Add(times.MovePatience)
 	default:
 		t.attempt, t.dropAt = in.Attempt, t.at.Now
 		t.wake()
@@ -101,7 +102,7 @@ func (t *target) judge(to wire.Addr, m *move.Load) {
 	case o.In.Attempt != 0:
 		t.answer(to, m, move.Busy, fmt.Sprintf("is receiving slots from shard %d", o.In.Source))
 	default:
-		t.purger.neededUntil = t.at.Now.Add(idleLook)
+		t.purger.neededUntil = t.at.Now.Add(times.IdleLook)
 		t.answer(to, m, move.Busy, "still has old keys of the slots, which snapshot reads may need")
 	}
 }

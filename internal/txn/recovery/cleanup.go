@@ -3,6 +3,7 @@ package recovery
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -10,15 +11,11 @@ import (
 )
 
 const (
-	// OrphansInterval is how often a leader asks about commits that may be forgotten.
-	OrphansInterval = wire.Second
 	// IdleChecks is how many times per SessionTimeout a leader looks for idle sessions.
 	IdleChecks = 8
 	// MaxExpired bounds the sessions that expire at the same time, so that they fit the log's
 	// queue.
 	MaxExpired = 4096
-	// ExpiryPause is the time after which the next ones follow.
-	ExpiryPause = wire.Second
 	// sessionStep is the number of sessions that one tick looks at.
 	sessionStep = 1024
 )
@@ -36,7 +33,7 @@ type cleanup struct {
 func (r *Recovery) cleanupTick(now wire.Time) {
 	c := &r.cleanup
 	if r.shard.State.HasOrphans() && c.orphansAt <= now {
-		c.orphansAt = now.Add(OrphansInterval)
+		c.orphansAt = now.Add(times.OrphansInterval)
 		r.inquireOrphans(now)
 	}
 	if c.sessionsAt <= now {
@@ -90,7 +87,7 @@ func (r *Recovery) expireSessions() wire.Duration {
 	}
 	if len(c.idle) > MaxExpired {
 		c.idle = c.idle[MaxExpired:]
-		return ExpiryPause
+		return times.ExpiryPause
 	}
 	c.idle = c.idle[:0]
 	return r.findIdleSessions()

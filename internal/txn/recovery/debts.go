@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -23,15 +24,9 @@ import (
 // neither may be an old one under a new ID. It is barred only from the keys for which others wait.
 
 const (
-	// maxDebt is the debt that a host may have: the locks of four clients that crash one after the
-	// other.
-	maxDebt = wire.Second
 	// debtDivisor is the divisor of the passing time by which a debt shrinks. In the long run a
 	// host locks out others for no larger part of the time.
 	debtDivisor = 20
-	// PromptRecovery is the time in which transaction recovery settles a transaction if it reaches
-	// all participants. If it takes longer, the client is not to blame.
-	PromptRecovery = 100 * wire.Millisecond
 	// maxDebtors bounds the hosts with a recorded debt.
 	maxDebtors = 4096
 	// maxExempt bounds the clients that are recorded.
@@ -113,12 +108,12 @@ func (r *Recovery) updateDebts(now wire.Time, result *participant.Result) {
 	}
 	inquiry := r.byID[result.ID]
 	silent := result.Kind == wire.KindSettle && now.Sub(h.Since) >= r.cfg.RecoverAfter
-	if !h.Host.IsValid() || !silent || inquiry == nil || inquiry.late || now.Sub(inquiry.begun) > PromptRecovery {
+	if !h.Host.IsValid() || !silent || inquiry == nil || inquiry.late || now.Sub(inquiry.begun) > times.PromptRecovery {
 		return
 	}
 	// No coordinator can delay the inquiry for longer while others wait. Beyond it, an outage is to
 	// blame.
-	if r.coordinators.harmed(h.Since) && now.Sub(h.Since) <= (patienceFactor+2)*r.Silence()+PromptRecovery {
+	if r.coordinators.harmed(h.Since) && now.Sub(h.Since) <= (patienceFactor+2)*r.Silence()+times.PromptRecovery {
 		r.debts.judge(result.ID.Client, false)
 		r.debts.add(now, h, float64(r.cfg.RecoverAfter)/float64(r.Silence()))
 	}
@@ -178,12 +173,12 @@ func (r *Recovery) Bars(now wire.Time, from wire.Addr, p *participant.Prepare, w
 		return ""
 	}
 	owed := r.Debt(now, from)
-	if owed <= maxDebt {
+	if owed <= times.MaxDebt {
 		return ""
 	}
 	if exempt, judged := d.exempt[p.ID().Client]; exempt || !judged && !wanted(now, p.Work()) {
 		return ""
 	}
-	wait := (owed - maxDebt) * debtDivisor / wire.Millisecond
+	wait := (owed - times.MaxDebt) * debtDivisor / wire.Millisecond
 	return fmt.Sprintf("clients of this address left transactions unfinished, and their locks delayed others: transactions over several shards from this address are refused for the next %d ms", wait)
 }

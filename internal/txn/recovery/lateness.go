@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -10,8 +11,6 @@ import (
 // coordinators take, and leaves them that time, unless a request waits for their writes.
 
 const (
-	// maxLateness bounds what one coordinator counts for.
-	maxLateness = 4 * wire.Second
 	// LateWeight is the divisor of the share that one coordinator has in the average.
 	LateWeight = 32
 	// lateFactor allows for the variation.
@@ -36,18 +35,18 @@ func (c *lateness) settled(id txn.ID, votedAt wire.Time) {
 }
 
 func (c *lateness) add(now wire.Time, took wire.Duration) {
-	if now.Sub(c.at) > maxLateness {
+	if now.Sub(c.at) > times.MaxLateness {
 		c.average = 0
 	}
-	c.average, c.at = c.average+(min(took, maxLateness)-c.average)/LateWeight, now
+	c.average, c.at = c.average+(min(took, times.MaxLateness)-c.average)/LateWeight, now
 }
 
 // allowed returns for how long a coordinator may be silent if nobody waits for it.
 func (c *lateness) allowed(now wire.Time) wire.Duration {
-	if now.Sub(c.at) > maxLateness {
+	if now.Sub(c.at) > times.MaxLateness {
 		return 0
 	}
-	return min(lateFactor*c.average, maxLateness)
+	return min(lateFactor*c.average, times.MaxLateness)
 }
 
 // hearOutcome records a client's request that ends a transaction, also if that comes too late.

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/txn/duty"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -16,13 +17,8 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-const (
-	// MaxInquiries bounds the transactions that a shard asks about at the same time. Others wait.
-	MaxInquiries = 256
-	// InquiryTime is when the oldest inquiry is stopped if all places are taken, because a group
-	// that is down does not answer.
-	InquiryTime = wire.Second
-)
+// MaxInquiries bounds the transactions that a shard asks about at the same time. Others wait.
+const MaxInquiries = 256
 
 // Config has the settings of the same names in the configuration of the leader.
 type Config struct{ RecoverAfter, SessionTimeout wire.Duration }
@@ -229,7 +225,7 @@ func (r *Recovery) makeRoomForInquiry(now wire.Time) bool {
 	if len(q) < MaxInquiries {
 		return true
 	}
-	if now < q[0].begun.Add(InquiryTime) {
+	if now < q[0].begun.Add(times.InquiryTime) {
 		return false
 	}
 	r.giveUp(now, q[0])

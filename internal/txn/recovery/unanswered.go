@@ -5,24 +5,22 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// DoubtTime is for how long a transaction may be prepared before an operator hears of it.
-const DoubtTime = 30 * wire.Second
-
 // maxNamed bounds the shards that one refusal names.
 const maxNamed = 8
 
-// Unanswered names the shards whose votes prepared transactions have lacked for DoubtTime.
+// Unanswered names the shards whose votes prepared transactions have lacked for times.DoubtTime.
 func (r *Recovery) Unanswered(now wire.Time) string {
 	var shards []string
 	for _, q := range r.inquiries {
 		for i := range q.asked {
-			if a := &q.asked[i]; a.request != nil && q.prepared && now.Sub(q.since) >= DoubtTime {
+			if a := &q.asked[i]; a.request != nil && q.prepared && now.Sub(q.since) >= times.DoubtTime {
 				shards = append(shards, a.Group.String())
 			}
 		}
@@ -38,7 +36,7 @@ func (r *Recovery) Stranded(now wire.Time, key []byte) (wire.GroupID, bool) {
 		return 0, false
 	}
 	for _, g := range r.partners(key) {
-		if _, stalled := r.shard.Others.StalledCommands(now, r.shard.Others.Group(g), PromptRecovery); stalled {
+		if _, stalled := r.shard.Others.StalledCommands(now, r.shard.Others.Group(g), times.PromptRecovery); stalled {
 			return g, true
 		}
 	}
@@ -57,7 +55,7 @@ func (q *inquiry) awaitsDisks(now wire.Time) (wire.GroupID, bool) {
 		return 0, false
 	}
 	for _, a := range q.asked {
-		if req := a.request; req != nil && req.Cause.Reason == txn.ReasonWaited && now.Sub(req.Begun()) >= PromptRecovery {
+		if req := a.request; req != nil && req.Cause.Reason == txn.ReasonWaited && now.Sub(req.Begun()) >= times.PromptRecovery {
 			return a.Group, true
 		}
 	}

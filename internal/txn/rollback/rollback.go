@@ -27,6 +27,7 @@ import (
 
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/duty"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -34,18 +35,13 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-const (
-	// Patience is how long a shard with little data waits for others. It then serves
-	// without their answers. A transaction of which they have lost a part remains here.
-	Patience = 120 * wire.Second
-	// loadedPerSecond is about how fast a slow node loads its data.
-	loadedPerSecond = 64 << 20
-)
+// loadedPerSecond is about how fast a slow node loads its data.
+const loadedPerSecond = 64 << 20
 
 // patienceFor returns how long a shard of some size waits for others. They may still be loading,
 // one after the other, and hashing makes them about as large.
 func patienceFor(bytes, shards int64) wire.Duration {
-	return Patience + wire.Duration(bytes*(shards-1)/loadedPerSecond)*wire.Second
+	return times.RollbackPatience + wire.Duration(bytes*(shards-1)/loadedPerSecond)*wire.Second
 }
 
 // Search is the search for the cut, in one term. Until it begins, it only answers other shards.

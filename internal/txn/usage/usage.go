@@ -8,12 +8,11 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
 const (
-	// period is the time after which the tables begin again. A report covers one or two.
-	period = 5 * wire.Second
 	// One of so many calls, uses of keys, and bytes is sampled.
 	callsPerSample, keysPerSample, bytesPerSample = 32, 32, 8192
 	// maxRows bounds each table. A frequent client is sampled before that is full.
@@ -22,8 +21,6 @@ const (
 	maxKeyBytes = 128
 	// leastSamples tells a busy key from one that was sampled by chance.
 	leastSamples = 4
-	// waitsEvery is the time between two samples of the requests that wait.
-	waitsEvery = 20 * wire.Millisecond
 )
 
 // Client is a user at a host. An invalid host stands for all others of the user.
@@ -107,14 +104,14 @@ func dropRare(keys map[string]Key) {
 // client for which one of them waits, if that is known.
 func (m *Meter) Waits(now wire.Time, n int, holder func(i int) (Client, bool)) {
 	passed := now.Sub(m.waitsAt)
-	if passed < waitsEvery {
+	if passed < times.WaitsEvery {
 		return
 	}
 	if m.waitsAt = now; n == 0 {
 		return
 	}
 	if c, ok := holder(int(m.random.Uint64() % uint64(n))); ok {
-		m.add(now, c, Load{Waited: wire.Duration(n) * min(passed, 4*waitsEvery)})
+		m.add(now, c, Load{Waited: wire.Duration(n) * min(passed, 4*times.WaitsEvery)})
 	}
 }
 
@@ -133,7 +130,7 @@ func (m *Meter) add(now wire.Time, c Client, l Load) {
 func (m *Meter) tables(now wire.Time) *tables {
 	if m.turn(now); m.now.keys == nil {
 		if m.now = (tables{map[Client]Load{}, map[string]Key{}}); m.last.keys == nil {
-			m.since, m.ends = now, now.Add(period)
+			m.since, m.ends = now, now.Add(times.UsagePeriod)
 		}
 	}
 	return &m.now
@@ -142,7 +139,7 @@ func (m *Meter) tables(now wire.Time) *tables {
 // turn ends the periods that are over.
 func (m *Meter) turn(now wire.Time) {
 	for i := 0; i < 2 && now >= m.ends; i++ {
-		m.last, m.now, m.since, m.ends = m.now, tables{}, m.ends.Add(-period), m.ends.Add(period)
+		m.last, m.now, m.since, m.ends = m.now, tables{}, m.ends.Add(-times.UsagePeriod), m.ends.Add(times.UsagePeriod)
 	}
 }
 

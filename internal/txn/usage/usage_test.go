@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -43,7 +44,7 @@ func TestTheGreedyAreFoundAmongMany(t *testing.T) {
 			t.Errorf("figure %d is %.0f a second, want %d", i, rate, c[1])
 		}
 	}
-	if r := m.Report(now.Add(2 * period)); len(r.Clients)+len(r.Keys) > 0 {
+	if r := m.Report(now.Add(2 * times.UsagePeriod)); len(r.Clients)+len(r.Keys) > 0 {
 		t.Errorf("an idle shard reports %v", r)
 	}
 }

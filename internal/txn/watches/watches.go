@@ -11,6 +11,7 @@ import (
 
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -23,11 +24,8 @@ const (
 	MaxWaiting, mostWaiting = 4096, 16384
 	memoryPerWatch          = 64 << 10
 	// The leader looks at PerTurn waiting requests at a time, and then does other work for
-	// watchPause each. So many watches delay each other, and not the writers or the heartbeats.
-	PerTurn    = 64
-	watchPause = 20 * wire.Microsecond
-	// watchAdvanceInterval is how often a leader may move the clock for watches.
-	watchAdvanceInterval = wire.Millisecond
+	// times.WatchPause each.
+	PerTurn = 64
 )
 
 // Watch is a request for changes.
@@ -117,7 +115,7 @@ func (w *Watch) Late(now wire.Time) bool { return now.Sub(w.Since) >= w.Patience
 // due returns when to look at a request again if nothing is applied.
 func (w *Watch) due(now wire.Time) wire.Time {
 	if w.Answer != 0 {
-		return now.Add(wire.Millisecond)
+		return now.Add(times.WatchRetry)
 	}
 	return w.Since.Add(w.Patience())
 }
@@ -153,7 +151,7 @@ func (s *Set) settledTime() txn.Timestamp {
 func (s *Set) Advance(now wire.Time, wall txn.Timestamp) (duties duty.List) {
 	if s.needsAdvance() && now >= s.advanceAt {
 		body := twopc.AdvanceBody.Append(nil, &twopc.Advance{To: s.need, Watched: true})
-		s.advanceAt, s.advancing = now.Add(watchAdvanceInterval), participant.Encode(wire.KindAdvance, body)
+		s.advanceAt, s.advancing = now.Add(times.WatchAdvanceInterval), participant.Encode(wire.KindAdvance, body)
 		duties.Propose(wire.KindAdvance, body)
 		if CheckStamp(s.shard.State, wall, s.need) != nil { // the wall clocks were set back
 			s.need = 1
@@ -174,7 +172,7 @@ func (s *Set) Due(now wire.Time) []*Watch {
 	}
 	s.left = min(s.left, len(s.list))
 	n := min(s.left, PerTurn)
-	s.left, s.LookAfter = s.left-n, now.Add(wire.Duration(n-1)*watchPause)
+	s.left, s.LookAfter = s.left-n, now.Add(wire.Duration(n-1)*times.WatchPause)
 	s.turn = append(s.turn[:0], s.list[:n]...)
 	s.list = slices.Delete(s.list, 0, n)
 	return s.turn

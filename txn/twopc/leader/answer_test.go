@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -116,7 +117,7 @@ func TestASlowReaderWaitsAlone(t *testing.T) {
 	}
 	slow = true
 	o.Request(o.now, alice, wire.KindRead, readAs(4, false, keys[0]))
-	o.Tick(o.now.Add(defaultReadTimeout))
+	o.Tick(o.now.Add(times.DefaultReadTimeout))
 	if o.takeReady(); len(o.replies) != 6 || o.refusal(o.replies[5]).Reason != txn.ReasonWaited {
 		t.Errorf("%d answers when there was no room in time", len(o.replies))
 	}

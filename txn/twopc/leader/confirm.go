@@ -10,11 +10,6 @@ import (
 // Linearizable reads. Before the leader answers one, followers must confirm that it still leads: a
 // read-index round. One round serves all reads that arrived before it began.
 
-// copyAfter is how long a read waits before another one with the same nonce is dropped as a
-// repetition. Clients repeat a read later than that, and a round is usually faster, so that most
-// reads need no search. If the network duplicates a read, both are answered, which is harmless.
-const copyAfter = 5 * wire.Millisecond
-
 // maxSearched is the longest queue that is searched for repetitions. Each new read searches all of
 // it, so the cost grows with the square of its length. In a longer one, copies are answered, too.
 const maxSearched = 128

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -25,10 +26,10 @@ func TestLinearizableReadsAskForARound(t *testing.T) {
 	if got := o.values(); got != "v" || len(o.replies) != 2 {
 		t.Errorf("%q, %d replies", got, len(o.replies))
 	}
-	if due, ok := o.NextDeadline(); !ok || due != o.now.Add(defaultReadTimeout) {
+	if due, ok := o.NextDeadline(); !ok || due != o.now.Add(times.DefaultReadTimeout) {
 		t.Errorf("due at %d %v", due, ok)
 	}
-	o.Tick(o.now.Add(defaultReadTimeout))
+	o.Tick(o.now.Add(times.DefaultReadTimeout))
 	o.takeReady()
 	if f := o.refusal(o.replies[2]); f.Reason != txn.ReasonNotReady || f.Nonce != 3 {
 		t.Errorf("without a round: %+v", f)
@@ -110,7 +111,7 @@ func TestAConfirmedReadWaitsForThePreparedWrite(t *testing.T) {
 	if len(o.replies) != 1 || o.waits() != 1 {
 		t.Fatalf("%d replies, %d wait", len(o.replies), o.waits())
 	}
-	if due, ok := o.NextDeadline(); !ok || due > o.now.Add(defaultReadTimeout) {
+	if due, ok := o.NextDeadline(); !ok || due > o.now.Add(times.DefaultReadTimeout) {
 		t.Errorf("due at %d %v", due, ok)
 	}
 	for nonce := range uint64(maxPooledReads) { // in the memory of those that have left the line

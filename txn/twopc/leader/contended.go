@@ -5,17 +5,14 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/occ"
 )
 
-const (
-	// contendedPeriod is the time after which the counts of contended keys begin again.
-	contendedPeriod = 5 * wire.Second
-	// maxContended is the number of keys that are counted at a time.
-	maxContended = 16
-)
+// maxContended is the number of keys that are counted at a time.
+const maxContended = 16
 
 // Contended is a key for which requests have conflicted or waited.
 type Contended struct {
@@ -65,10 +62,10 @@ func (c *contended) usedBy(now wire.Time, work *txn.Work) bool {
 // begin begins a new period if the present one has ended.
 func (c *contended) begin(now wire.Time) {
 	switch age := now.Sub(c.began); {
-	case age >= 2*contendedPeriod:
+	case age >= 2*times.ContendedPeriod:
 		c.began, c.now, c.last = now, c.now[:0], c.last[:0]
-	case age >= contendedPeriod:
-		c.began, c.now, c.last = c.began.Add(contendedPeriod), c.last[:0], c.now
+	case age >= times.ContendedPeriod:
+		c.began, c.now, c.last = c.began.Add(times.ContendedPeriod), c.last[:0], c.now
 	}
 }
 
@@ -86,5 +83,5 @@ func (l *Leader) Contended() ([]Contended, wire.Duration) {
 		}
 	}
 	slices.SortFunc(out, func(a, b Contended) int { return cmp.Or(cmp.Compare(b.Count, a.Count), bytes.Compare(a.Key, b.Key)) })
-	return out, l.now.Sub(c.began) + contendedPeriod
+	return out, l.now.Sub(c.began) + times.ContendedPeriod
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/anodekv/anode/internal/txn/recovery"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -74,7 +74,7 @@ func TestWhenACoordinatorCountsAsSilent(t *testing.T) {
 func owesForNothing(t *testing.T) string {
 	o := newPeer(t)
 	o.status(wire.KindPrepare, among(2, writes("k"), 5))
-	o.pass(defaultRecoverAfter)
+	o.pass(times.DefaultRecoverAfter)
 	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes})
 	o.flush()
 	if status := o.record(2).Status; status != txn.StatusCommitted || o.recovery.Debt(o.now, alice) > 0 {
@@ -96,13 +96,13 @@ func TestStrainIsNoDebt(t *testing.T) {
 	o.SetStrain(strain)
 	o.status(wire.KindPrepare, among(2, writes("k"), 5))
 	o.recovery.Contended(o.now)
-	for passed := wire.Duration(0); passed < defaultRecoverAfter+strain; passed += 50 * wire.Millisecond {
+	for passed := wire.Duration(0); passed < times.DefaultRecoverAfter+strain; passed += 50 * wire.Millisecond {
 		o.pass(50 * wire.Millisecond)
 	}
 	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes})
 	o.flush()
 	owed := o.recovery.Debt(o.now, alice)
-	if owed == 0 || owed > defaultRecoverAfter+recovery.PromptRecovery {
+	if owed == 0 || owed > times.DefaultRecoverAfter+times.PromptRecovery {
 		t.Errorf("the host owes %d ms", owed/wire.Millisecond)
 	}
 }

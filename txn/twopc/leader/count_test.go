@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -49,7 +50,7 @@ func TestALeaderThatNoLongerLeadsDoesNotCount(t *testing.T) {
 		if page, ok := o.scan(txn.ScanRequest{CountOnly: true, Time: 2000}); ok {
 			t.Fatalf("the old leader counts: %+v", page)
 		}
-		o.now = o.now.Add(advanceInterval)
+		o.now = o.now.Add(times.AdvanceInterval)
 		o.Tick(o.now)
 		o.takeReady()
 	}

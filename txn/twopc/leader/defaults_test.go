@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -16,7 +17,7 @@ func TestTheManualShowsTheDefaultTimeouts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for key, want := range map[string]wire.Duration{"transaction-timeout": defaultRecoverAfter, "session-timeout": defaultSessionTimeout} {
+	for key, want := range map[string]wire.Duration{"transaction-timeout": times.DefaultRecoverAfter, "session-timeout": times.DefaultSessionTimeout} {
 		row := regexp.MustCompile("(?m)^\\| `" + key + "` \\| `(\\w+)`").FindSubmatch(page)
 		if row == nil {
 			t.Fatalf("the page has no default of %s", key)

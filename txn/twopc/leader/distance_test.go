@@ -3,6 +3,7 @@ package leader
 import (
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -22,7 +23,7 @@ func TestReservationsLastLongerAtADistance(t *testing.T) {
 }
 
 func TestPreparesWaitLongerAtADistance(t *testing.T) {
-	for trip, want := range map[wire.Duration]wire.Duration{wire.Millisecond: defaultLockTimeout, farTrip: 4 * farTrip} {
+	for trip, want := range map[wire.Duration]wire.Duration{wire.Millisecond: times.DefaultLockTimeout, farTrip: 4 * farTrip} {
 		o := hold(t, writes("k"))
 		o.SetRoundTrip(trip)
 		o.send(wire.KindPrepare, prepare(2, writes("k")))

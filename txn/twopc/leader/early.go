@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/txn/short"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/occ"
@@ -19,9 +20,6 @@ import (
 //
 // The client may report the result to its caller at once. Therefore reads that arrive later wait
 // until the entry is applied.
-
-// busyFor is how long the replies of a leader that was [short.Full] ask for no proposals.
-const busyFor = 100 * wire.Millisecond
 
 // Terms are what an early reply names: the leader's view, and the incarnations of all members of
 // the group. The zero Terms mean that there are no early replies.
@@ -117,7 +115,7 @@ func (l *Leader) Leads() bool { return l.role == leading }
 func (l *Leader) Logged(n uint64, terms Terms) {
 	u := &l.unapplied
 	if short.Full(len(u.list)-u.removed, l.Load == Busy) {
-		u.busyUntil = l.now.Add(busyFor)
+		u.busyUntil = l.now.Add(times.BusyFor)
 	}
 	l.early = len(terms.Incarnations) > 0 && l.cfg.Early != nil && l.cfg.Early()
 	first := max(u.logged, u.applied)

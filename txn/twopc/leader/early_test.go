@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/tapir"
@@ -74,7 +75,7 @@ func TestABusyLeaderWantsNoProposals(t *testing.T) {
 			t.Fatalf("with %d unapplied commands: %v", n, o.wantsProposals())
 		}
 	}
-	if o.Tick(o.now.Add(busyFor)); !o.wantsProposals() {
+	if o.Tick(o.now.Add(times.BusyFor)); !o.wantsProposals() {
 		t.Error("the leader stays busy")
 	}
 }
@@ -135,7 +136,7 @@ func earlyRepliesAreWrong(t *testing.T) (wrong string) {
 
 // endWait proposes what waits for a lock.
 func (o *one) endWait() {
-	o.Tick(o.now.Add(defaultLockTimeout))
+	o.Tick(o.now.Add(times.DefaultLockTimeout))
 	o.takeReady()
 }
 

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -9,9 +10,6 @@ import (
 
 // Expiry. When a key is due by the wall clocks of the group, the leader proposes a Sweep. The key
 // keeps its value until that is applied.
-
-// longestSweepWait bounds the deadline for a key that is not due, so that it cannot overflow.
-const longestSweepWait = 3600 * wire.Second
 
 // sweepDeadline returns when to search for keys that are due, and false if there is no need.
 func (l *Leader) sweepDeadline() (wire.Time, bool) {
@@ -23,7 +21,7 @@ func (l *Leader) sweepDeadline() (wire.Time, bool) {
 		return max(at, l.now), true
 	}
 	first, ok := l.state.NextExpiry()
-	return max(at, l.now.Add(min(wire.Duration(first-l.wall()), longestSweepWait))), ok
+	return max(at, l.now.Add(min(wire.Duration(first-l.wall()), times.LongestSweepWait))), ok
 }
 
 // sweep proposes a Sweep if that would delete a key. It reports whether it has searched.

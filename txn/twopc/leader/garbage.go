@@ -5,6 +5,7 @@ import (
 	"sort"
 
 	"github.com/anodekv/anode/internal/txn/duty"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -12,10 +13,6 @@ import (
 )
 
 const (
-	// collectTimeout is when a Collect that was not applied counts as lost.
-	collectTimeout = wire.Second
-	// collectInterval is how often a leader looks for versions that are older than the retention.
-	collectInterval = 100 * wire.Millisecond
 	// bytesPerVersion is about what a version takes in addition to its key and value.
 	bytesPerVersion = 160
 	// garbageDivisor is the divisor of the live data that old versions may take. So a server takes
@@ -23,7 +20,6 @@ const (
 	garbageDivisor = 8
 	// defaultGarbageBytes is what old versions may take if there is little live data.
 	defaultGarbageBytes = 4 << 20
-	defaultRetention    = 30 * wire.Second
 	// historyBytes bounds what is kept in addition for [Config.History], and for readers that have
 	// not begun yet.
 	historyBytes = 32 << 20
@@ -34,8 +30,6 @@ const (
 	freeDivisor = 2
 	// unlimitedRoom is what readers can keep beside little live data if there is no memory limit.
 	unlimitedRoom = 1 << 30
-	// wantedTime is for how long old versions make room for a write that was refused.
-	wantedTime = wire.Second
 	// reserveDivisor is the divisor of a shard's limit that readers can keep beyond it. So a full
 	// shard can be counted and listed while it is in use.
 	reserveDivisor = 64
@@ -82,7 +76,7 @@ func (g *garbageCollection) readClock(now wire.Time, wall txn.Timestamp) {
 		g.past = nil
 		return
 	}
-	if n := len(g.past); n == 0 || now.Sub(g.past[n-1].at) >= collectInterval {
+	if n := len(g.past); n == 0 || now.Sub(g.past[n-1].at) >= times.CollectInterval {
 		g.past = append(g.past, clockReading{now, clock})
 	}
 	for len(g.past) > 1 && now.Sub(g.past[1].at) >= max(g.cfg.Retention, g.cfg.History) {
@@ -124,7 +118,7 @@ func (g *garbageCollection) collect(now wire.Time, wall txn.Timestamp) (duties d
 		n, below = g.state.Garbage(bound, min(n, most))
 	}
 	if n == 0 && due {
-		g.next = now.Add(collectInterval)
+		g.next = now.Add(times.CollectInterval)
 		bound = min(g.clockBefore(now, max(g.cfg.Retention, g.cfg.History)), g.readers.needed(now))
 		if g.restsOnGarbage(wall) {
 			bound = min(g.state.Clock(), g.readers.needed(now))
@@ -139,7 +133,7 @@ func (g *garbageCollection) collect(now wire.Time, wall txn.Timestamp) (duties d
 	// Equal commands would count as one, so their times are a nanosecond apart.
 	more := txn.Timestamp(g.collecting - 1)
 	for i := range more + 1 {
-		g.next = now.Add(collectTimeout)
+		g.next = now.Add(times.CollectTimeout)
 		duties.Propose(wire.KindCollect, twopc.CollectBody.Append(nil, &twopc.Collect{Below: min(below, bound-more) + i}))
 	}
 	return duties

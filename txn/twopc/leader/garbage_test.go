@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -168,7 +169,7 @@ func TestACollectThatIsLostIsRepeated(t *testing.T) {
 	}
 	o.NotProposed(o.pending[0])
 	o.pending = nil
-	o.turn(collectTimeout)
+	o.turn(times.CollectTimeout)
 	if n := o.Stats().Store.Versions; n != 1 {
 		t.Errorf("%d versions are left", n)
 	}

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -19,8 +20,6 @@ const (
 	// and their requests are repeated.
 	maxHeld      = 1 << 16
 	maxHeldBytes = 16 << 20
-	// slowDisks is the age of a held answer from which on requests are repeated because of it.
-	slowDisks = 10 * wire.Millisecond
 )
 
 // heldAnswers are the answers that wait for the disks, in one term.
@@ -115,5 +114,5 @@ func (l *Leader) explainDelay(to sender, r *request) {
 var waitsForDisks = txn.Refusal{Reason: txn.ReasonWaited, Detail: "the answer waits for the disks of the shard"}
 
 func (h *heldAnswers) areLate(now wire.Time) bool {
-	return len(h.list) > 0 && now.Sub(h.list[0].since) >= slowDisks
+	return len(h.list) > 0 && now.Sub(h.list[0].since) >= times.SlowDisks
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -209,7 +210,7 @@ func TestDisksThatHangAreExplainedAndBoundTheAnswers(t *testing.T) {
 	disk := o.s.Applied()
 	o.send(wire.KindCommit, commit(1))
 	o.flush()
-	o.now = o.now.Add(slowDisks)
+	o.now = o.now.Add(times.SlowDisks)
 	o.send(wire.KindCommit, commit(1))
 	if got := o.said(disk); !slices.Equal(got, []string{txn.ReasonWaited.String()}) {
 		t.Errorf("a repeated request gets %q", got)
@@ -232,7 +233,7 @@ func TestAPrepareWaitsForTheEarlierOneOfItsClient(t *testing.T) {
 	o.send(wire.KindPrepare, provisionally(4, writes("read")))
 	o.send(wire.KindPrepare, provisionally(1, writes("written")))
 	for range 10 {
-		o.pass(defaultLockTimeout)
+		o.pass(times.DefaultLockTimeout)
 	}
 	o.wantPending(1)
 	o.flush()
@@ -251,7 +252,7 @@ func TestThatSlowDisksAreNoDebtOfTheClient(t *testing.T) {
 		}
 		o.askedBy(twopc.Inquiry{Generation: 2, Session: opened, ID: tid(1)})
 		o.recovery.Contended(o.now)
-		o.pass(defaultRecoverAfter)
+		o.pass(times.DefaultRecoverAfter)
 		o.SetDiskOp(o.s.Applied())
 		o.found(5, twopc.InquiryReply{ID: tid(1), Status: txn.StatusYes, Late: c.otherLate})
 		var answer twopc.InquiryReply

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -102,7 +103,7 @@ var lastScenarios = []hotScenario{
 	}},
 	{"a new leader doubts it, until the log says that it is on disk", "new-leader-is-sure proof-before-disks snapshot-lacks-unproven", func(o *hotShard) {
 		elect := func() {
-			o.after(advanceInterval + proofDelay)
+			o.after(times.AdvanceInterval + times.ProofDelay)
 			o.flush()
 			o.one = o.restored()
 			o.SetDiskOp(0)

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -62,9 +63,9 @@ var pipelineScenarios = []hotScenario{
 	}},
 	{"so does a timeout, although the client is alive", "announcement-lasts", func(o *hotShard) {
 		o.line(1)
-		o.after(defaultRecoverAfter / 4)
+		o.after(times.DefaultRecoverAfter / 4)
 		o.ask(root, wire.KindRead, &txn.ReadRequest{Purpose: turn.Alive, Turn: 1})
-		o.after(defaultRecoverAfter / 4)
+		o.after(times.DefaultRecoverAfter / 4)
 		o.queue(root, 2, hotKey)
 		o.expect("the next turn", o.values(), "2:")
 	}},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -15,9 +16,6 @@ import (
 const (
 	// quickBytes is the size up to which a request is handled well within an election timeout.
 	quickBytes = txn.BasicValueBytes + 64<<10
-	// silencePerEntry and silencePerByte are enough for a step of a transaction on a busy machine.
-	silencePerEntry = 40 * wire.Millisecond / 1000
-	silencePerByte  = 100 * wire.Millisecond / (1 << 20)
 	// requestFactor allows for the entries of a request that is not decoded yet.
 	requestFactor = 2
 	// A large command needs room for largeCopies times its bytes, and largeEntryBytes for each
@@ -36,7 +34,7 @@ func SilenceOfRequest(bytes int) wire.Duration {
 	if bytes <= quickBytes {
 		return 0
 	}
-	return requestFactor * wire.Duration(bytes) * silencePerByte
+	return requestFactor * wire.Duration(bytes) * times.SilencePerByte
 }
 
 // Silence returns for how long the transactions that are in flight or prepared may keep a member of
@@ -50,7 +48,7 @@ func (l *Leader) Silence() wire.Duration {
 }
 
 func silenceOf(s txn.Size) wire.Duration {
-	return wire.Duration(s.Entries)*silencePerEntry + wire.Duration(s.KeyBytes+s.ValueBytes)*silencePerByte
+	return wire.Duration(s.Entries)*times.SilencePerEntry + wire.Duration(s.KeyBytes+s.ValueBytes)*times.SilencePerByte
 }
 
 // refuseUnread refuses a large transaction before it is copied and decoded, if this replica does

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/txn/recovery"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -18,7 +19,7 @@ func indebted(t *testing.T) (*one, func(txn.ClientID, string) bool) {
 		o.send(wire.KindPrepare, among(seq, writes("k"), 5))
 		o.flush()
 		o.send(wire.KindRead, enc(&txn.ReadRequest{Nonce: seq, Keys: [][]byte{[]byte("k")}}))
-		o.pass(defaultRecoverAfter)
+		o.pass(times.DefaultRecoverAfter)
 		o.found(5, twopc.InquiryReply{ID: tid(seq), Status: txn.StatusRefused})
 		o.flush()
 	}
@@ -57,6 +58,6 @@ var overloadStories = []story{
 		o.do(wire.KindPrepare, among(2, writes("k"), 5))
 		see(len(o.pass(wire.Second)) == 0, "the leader waits")
 		o.send(wire.KindRead, enc(&txn.ReadRequest{Nonce: 1, Keys: [][]byte{[]byte("k")}}))
-		see(len(o.pass(defaultRecoverAfter)) > 0, "it recovers what is awaited")
+		see(len(o.pass(times.DefaultRecoverAfter)) > 0, "it recovers what is awaited")
 	}},
 }

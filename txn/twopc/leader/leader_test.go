@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
@@ -147,7 +148,7 @@ func TestWaitingIsNoVote(t *testing.T) {
 	o := hold(t, writes("k"))
 	o.send(wire.KindPrepare, prepare(2, writes("k")))
 	due, ok := o.NextDeadline()
-	if !ok || due != o.now.Add(defaultLockTimeout) {
+	if !ok || due != o.now.Add(times.DefaultLockTimeout) {
 		t.Fatalf("due at %d %v", due, ok)
 	}
 	o.Tick(due - 1)
@@ -166,7 +167,7 @@ func TestWaitingIsNoVote(t *testing.T) {
 func TestASubmitWaitsForTransactionRecovery(t *testing.T) {
 	o := hold(t, writes("k"))
 	o.send(wire.KindSubmit, submit(2, writes("k")))
-	o.Tick(o.now.Add(defaultRecoverAfter + defaultReadTimeout/4))
+	o.Tick(o.now.Add(times.DefaultRecoverAfter + times.DefaultReadTimeout/4))
 	o.takeReady()
 	o.wantPending()
 	o.status(wire.KindCommit, commit(1))
@@ -175,7 +176,7 @@ func TestASubmitWaitsForTransactionRecovery(t *testing.T) {
 	o.status(wire.KindPrepare, prepare(3, writes("k")))
 	o.replies = nil
 	o.send(wire.KindSubmit, submit(4, writes("k")))
-	o.Tick(o.now.Add(defaultReadTimeout))
+	o.Tick(o.now.Add(times.DefaultReadTimeout))
 	o.takeReady()
 	o.wantPending(4) // it does not wait for ever
 	o.flush()
@@ -192,7 +193,7 @@ func TestSubmitsWaitBrieflyIfMuchIsInFlight(t *testing.T) {
 	for ; o.inFlight.bytes <= maxInFlightBytes/2; seq++ {
 		o.send(wire.KindSubmit, submit(seq, large))
 	}
-	o.Tick(o.now.Add(defaultLockTimeout))
+	o.Tick(o.now.Add(times.DefaultLockTimeout))
 	o.takeReady()
 	o.wantPending(seq - 1)
 }
@@ -424,7 +425,7 @@ func TestAReadDoesNotWaitForReadersOrCommandsInFlight(t *testing.T) {
 func TestAReadThatWaitsTooLong(t *testing.T) {
 	o := hold(t, writes("k"))
 	o.send(wire.KindRead, readAs(9, false, "k"))
-	o.Tick(o.now.Add(defaultReadTimeout))
+	o.Tick(o.now.Add(times.DefaultReadTimeout))
 	o.takeReady()
 	if f := o.refusal(o.replies[0]); f.Reason != txn.ReasonWaited || f.Nonce != 9 || f.Kind != wire.KindRead {
 		t.Errorf("%+v", f)

@@ -21,16 +21,6 @@ const (
 	// maxSenders bounds the addresses that get the answer to one command. Usually there is one.
 	// There are more if others finish a client's transaction.
 	maxSenders = 8
-
-	defaultLockTimeout = 10 * wire.Millisecond // several round trips of another transaction
-	// defaultReadTimeout spans the time that it takes to settle a transaction and to replace a
-	// leader.
-	defaultReadTimeout = 500 * wire.Millisecond
-	// defaultRecoverAfter is much longer than a commit takes, and longer than it takes to replace
-	// most leaders.
-	defaultRecoverAfter = 250 * wire.Millisecond
-	// defaultSessionTimeout is 20 times the idle time after which clients open a new session.
-	defaultSessionTimeout = 600 * wire.Second
 )
 
 // New work is bounded by these limits. Behind most of them there is a reserve for deletes.

@@ -3,6 +3,7 @@ package leader
 import (
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -26,7 +27,7 @@ func TestAnInquiryFindsTheLeaderOfOtherMembers(t *testing.T) {
 	o.cfg.Replicas = func(wire.GroupID) int { return members }
 	o.Lead(o.now, 6)
 	o.want(o.status(wire.KindPrepare, among(1, txn.Work{Writes: []txn.Write{{Key: []byte("k")}}}, 1)), txn.StatusYes, "the vote")
-	if asked := o.pass(defaultRecoverAfter); len(asked) != 1 {
+	if asked := o.pass(times.DefaultRecoverAfter); len(asked) != 1 {
 		t.Fatalf("asked %v", asked)
 	}
 	members = 5

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -135,7 +136,7 @@ func appends(key string, bytes int) txn.Work {
 
 // nearlyFull returns a shard with the data of some work, and so many free bytes.
 func nearlyFull(t *testing.T, work txn.Work, free int64) *one {
-	o := keeper(t, defaultRetention, defaultGarbageBytes)
+	o := keeper(t, times.DefaultRetention, defaultGarbageBytes)
 	o.raiseTo(feature.Large)
 	o.write(work)
 	o.SetMemory(o.s.Memory()+free, "n")

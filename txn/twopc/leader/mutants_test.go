@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -21,7 +22,7 @@ var plainMistakes = []struct {
 	{"thawed-yes-counts", func(t *testing.T) bool {
 		o := newPeer(t)
 		o.status(wire.KindPrepare, among(2, writes("k"), 5, 6))
-		o.pass(defaultRecoverAfter)
+		o.pass(times.DefaultRecoverAfter)
 		o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusLost})
 		o.found(6, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes})
 		o.freezes()

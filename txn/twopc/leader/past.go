@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/internal/txn/concurrency"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -15,12 +16,6 @@ import (
 // stands still while nothing is written. If a read waits for it, the leader writes an entry that
 // moves it. These reads need no read-index round: those entries are chosen, and every log is the
 // same before them.
-
-// advanceInterval is how often a leader writes an entry that moves the clock.
-const advanceInterval = 10 * wire.Millisecond
-
-// proofDelay is added to that if the entry only tells which commits are sure. Nobody waits for it.
-const proofDelay = 90 * wire.Millisecond
 
 // canReadAt reports whether the shard can answer a read of the past now. If not, the read waits for
 // the clock or is refused.
@@ -55,7 +50,7 @@ func (l *Leader) advanceClock(now wire.Time) {
 	if !wanted || now < at {
 		return
 	}
-	l.advanceAt = now.Add(advanceInterval)
+	l.advanceAt = now.Add(times.AdvanceInterval)
 	l.proposeOwn(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{Sure: l.shard.Proof()}))
 }
 
@@ -63,5 +58,5 @@ func (l *Leader) nextAdvance() (at wire.Time, wanted bool) {
 	if l.order.Count(concurrency.Clock) > 0 {
 		return l.advanceAt, true
 	}
-	return l.advanceAt.Add(proofDelay), l.role == leading && l.shard.Proof() != 0
+	return l.advanceAt.Add(times.ProofDelay), l.role == leading && l.shard.Proof() != 0
 }

@@ -3,6 +3,7 @@ package leader
 import (
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -76,7 +77,7 @@ func TestAReadAheadOfTheClockMovesIt(t *testing.T) {
 	if got, ok := o.readReply(); ok {
 		t.Fatalf("the clock stands at %d: %q", o.s.Clock(), got)
 	}
-	o.now = o.now.Add(advanceInterval)
+	o.now = o.now.Add(times.AdvanceInterval)
 	o.Tick(o.now)
 	o.takeReady()
 	o.logAt(1500, o.pending...)
@@ -86,7 +87,7 @@ func TestAReadAheadOfTheClockMovesIt(t *testing.T) {
 	if _, ok := o.readAt(9000, "k"); ok {
 		t.Fatal("it does not wait")
 	}
-	o.now = o.now.Add(defaultReadTimeout)
+	o.now = o.now.Add(times.DefaultReadTimeout)
 	o.Tick(o.now)
 	o.takeReady()
 	if r := o.refusal(o.replies[0]); r.Reason != txn.ReasonWaited {

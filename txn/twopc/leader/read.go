@@ -6,6 +6,7 @@ import (
 
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/txn/concurrency"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/internal/txn/watches"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -104,7 +105,7 @@ func (l *Leader) read(now wire.Time, from wire.Caller, body []byte) {
 	}
 	r.small = m.Small
 	r.keys, r.time, r.ofDay, r.asks = m.Keys, m.Time, m.TimeOfDay, m.Asks
-	r.forUpdate, r.began = m.ForUpdate && !m.Linearizable && m.Time == 0, now.Add(-min(max(m.Age, 0), maxAge))
+	r.forUpdate, r.began = m.ForUpdate && !m.Linearizable && m.Time == 0, now.Add(-min(max(m.Age, 0), times.MaxAge))
 	r.shared, r.mayWrite = m.Shared && m.Time == 0 && len(m.Keys) <= txn.MaxSharedKeys, !m.Linearizable
 	r.forUpdate = r.forUpdate && !r.shared // it may name keys that its user must not reserve
 	if m.Turn != 0 {
@@ -156,7 +157,7 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 	case l.short.admit(r, &l.users, &l.traffic), !confirm && !l.users.doubtsRights(l.now, r):
 		l.state.Prefetch(r.keys)
 		l.answerInTurn(r)
-	case l.confirm.has(r.readID, r.since.Add(-copyAfter)):
+	case l.confirm.has(r.readID, r.since.Add(-times.CopyAfter)):
 	case l.confirm.len >= maxConfirming || l.tooManyWait(&usualLimits):
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many reads wait"})
 	default:

@@ -3,6 +3,7 @@ package leader
 import (
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -10,7 +11,7 @@ import (
 
 // churning returns a shard without room for versions that nobody reads.
 func churning(t *testing.T) *one {
-	o := keeper(t, defaultRetention, 1)
+	o := keeper(t, times.DefaultRetention, 1)
 	o.churn(10, func() {})
 	return o
 }

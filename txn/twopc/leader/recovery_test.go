@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/txn/recovery"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -117,7 +118,7 @@ func TestWhatTheOthersSayDecides(t *testing.T) {
 			o := newPeer(t)
 			o.want(o.status(wire.KindPrepare, among(2, writes("k"), 5, 6)), txn.StatusYes, "prepare")
 			own := o.record(2).Time
-			if sent := o.pass(defaultRecoverAfter - 1); len(sent) > 0 {
+			if sent := o.pass(times.DefaultRecoverAfter - 1); len(sent) > 0 {
 				t.Fatalf("asked before the bound: %v", sent)
 			}
 			if got := o.inquiries(o.pass(1)); !slices.Equal(got, []wire.GroupID{5, 6}) {
@@ -188,7 +189,7 @@ func TestWhatALostGroupLeavesIsSettled(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o := newPeer(t)
 			o.status(wire.KindPrepare, among(2, writes("k"), 5, 6))
-			o.pass(defaultRecoverAfter)
+			o.pass(times.DefaultRecoverAfter)
 			o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusLost})
 			o.found(6, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes})
 			if got := o.freezes(); !slices.Equal(got, []wire.GroupID{5, 6}) || o.Stats().Undecidable != 1 {
@@ -249,12 +250,12 @@ func TestRecoveryContinuesAfterAnOutdatedSettle(t *testing.T) {
 func afterOutdatedSettle(t *testing.T) txn.Status {
 	o := newPeer(t)
 	o.status(wire.KindPrepare, among(2, writes("k"), 5))
-	o.pass(defaultRecoverAfter)
+	o.pass(times.DefaultRecoverAfter)
 	o.Inquiry(o.now, peer, enc(&twopc.Inquiry{Generation: 2, Session: opened, ID: tid(2), Freeze: true}))
 	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes})
 	o.flush()
 	o.want(o.record(2).Status, txn.StatusYes, "after the outdated Settle")
-	o.pass(defaultRecoverAfter)
+	o.pass(times.DefaultRecoverAfter)
 	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes, Frozen: true})
 	o.flush()
 	return o.record(2).Status
@@ -308,7 +309,7 @@ func TestANewLeaderAsksToo(t *testing.T) {
 		t.Errorf("a follower asks: %v", sent)
 	}
 	o.Lead(o.now, 6)
-	if sent := o.pass(defaultRecoverAfter); len(sent) != 1 {
+	if sent := o.pass(times.DefaultRecoverAfter); len(sent) != 1 {
 		t.Errorf("asked %v", sent)
 	}
 	o.want(o.status(wire.KindCommit, commit(2)), txn.StatusCommitted, "the coordinator's commit")
@@ -324,7 +325,7 @@ func TestANewLeaderAsksToo(t *testing.T) {
 func TestUnansweredInquiriesAreSentAgain(t *testing.T) {
 	o := newPeer(t)
 	o.status(wire.KindPrepare, among(2, writes("k"), 5))
-	first := o.pass(defaultRecoverAfter)
+	first := o.pass(times.DefaultRecoverAfter)
 	o.found(5, twopc.InquiryReply{ID: tid(2), Reason: txn.ReasonNotLeader, View: 7})
 	if len(first) != 1 || first[0].To != (route.Target{Group: 5}) {
 		t.Fatalf("asked %v", first)
@@ -345,14 +346,14 @@ func TestUnansweredInquiriesAreSentAgain(t *testing.T) {
 func TestAnOutcomeThatIsNotProposedIsTriedAgain(t *testing.T) {
 	o := newPeer(t)
 	o.status(wire.KindPrepare, among(2, writes("k"), 5))
-	o.pass(defaultRecoverAfter)
+	o.pass(times.DefaultRecoverAfter)
 	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes})
 	if len(o.pending) != 1 {
 		t.Fatalf("%d proposed", len(o.pending))
 	}
 	o.NotProposed(o.pending[0])
 	o.pending = nil
-	if sent := o.pass(defaultRecoverAfter); len(sent) != 1 {
+	if sent := o.pass(times.DefaultRecoverAfter); len(sent) != 1 {
 		t.Fatalf("asked %v", sent)
 	}
 	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes})
@@ -367,7 +368,7 @@ func TestInquiriesTakeTurns(t *testing.T) {
 		o.log(participant.Encode(wire.KindPrepare, among(seq, writes(string(rune('A'+seq))), 5)))
 	}
 	o.log(participant.Encode(wire.KindPrepare, among(1000, writes("another"), 6)))
-	if sent := o.pass(defaultRecoverAfter); len(sent) != recovery.MaxInquiries || o.Stats().Recovering != recovery.MaxInquiries {
+	if sent := o.pass(times.DefaultRecoverAfter); len(sent) != recovery.MaxInquiries || o.Stats().Recovering != recovery.MaxInquiries {
 		t.Fatalf("%d asked, %d in doubt", len(sent), o.Stats().Recovering)
 	}
 	six := 0
@@ -391,7 +392,7 @@ func TestInquiriesTakeTurns(t *testing.T) {
 func TestRecoveringIncludesUndecidable(t *testing.T) {
 	o := newPeer(t)
 	o.log(participant.Encode(wire.KindPrepare, among(2, writes("another"), 5, 6)))
-	o.pass(defaultRecoverAfter)
+	o.pass(times.DefaultRecoverAfter)
 	o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusLost})
 	if s := o.Stats(); s.Recovering != 1 || s.Undecidable != 1 {
 		t.Errorf("%d recovering, %d undecidable, want the same one", s.Recovering, s.Undecidable)
@@ -399,7 +400,7 @@ func TestRecoveringIncludesUndecidable(t *testing.T) {
 	for seq := uint64(3); seq < 3+recovery.MaxInquiries; seq++ {
 		o.log(participant.Encode(wire.KindPrepare, among(seq, writes(string(rune('A'+seq))), 5)))
 	}
-	o.pass(recovery.InquiryTime)
+	o.pass(times.InquiryTime)
 	if o.recovery.Inquires(tid(2)) {
 		t.Fatal("the oldest inquiry has not made room for others")
 	}
@@ -561,9 +562,9 @@ func TestSessionsExpire(t *testing.T) {
 	o.status(wire.KindPrepare, among(4, writes("dropped"), 5))
 	o.status(wire.KindCommit, commit(3))
 	o.status(wire.KindAbort, abort(4))
-	o.logAt(o.s.Clock()+txn.Timestamp(defaultSessionTimeout), participant.Encode(wire.KindAdvance, enc(&twopc.Advance{})))
+	o.logAt(o.s.Clock()+txn.Timestamp(times.DefaultSessionTimeout), participant.Encode(wire.KindAdvance, enc(&twopc.Advance{})))
 	for range 2 {
-		o.pass(defaultSessionTimeout / recovery.IdleChecks)
+		o.pass(times.DefaultSessionTimeout / recovery.IdleChecks)
 		o.flush()
 	}
 	if _, open := o.session(me); open || o.Stats().Sessions != 1 || o.Stats().Expired != 1 {
@@ -590,8 +591,8 @@ func TestManySessionsExpireInSeconds(t *testing.T) {
 	for i := range recovery.MaxExpired + 10 {
 		o.log(participant.Encode(wire.KindOpenSession, enc(&txn.OpenSession{Client: me + 1 + txn.ClientID(i), First: 1})))
 	}
-	o.logAt(o.s.Clock()+2*txn.Timestamp(defaultSessionTimeout), participant.Encode(wire.KindAdvance, enc(&twopc.Advance{})))
-	for _, d := range []wire.Duration{defaultSessionTimeout / recovery.IdleChecks, defaultSessionTimeout / recovery.IdleChecks, recovery.ExpiryPause} {
+	o.logAt(o.s.Clock()+2*txn.Timestamp(times.DefaultSessionTimeout), participant.Encode(wire.KindAdvance, enc(&twopc.Advance{})))
+	for _, d := range []wire.Duration{times.DefaultSessionTimeout / recovery.IdleChecks, times.DefaultSessionTimeout / recovery.IdleChecks, times.ExpiryPause} {
 		o.pass(d)
 		for range 10 { // the search takes some ticks
 			o.pass(wire.Millisecond)
@@ -625,7 +626,7 @@ func TestOrphansAreForgottenByAgreement(t *testing.T) {
 			if o.orphans() != 1 {
 				t.Fatal("no orphan")
 			}
-			if got := o.inquiries(o.pass(recovery.OrphansInterval)); !slices.Equal(got, []wire.GroupID{5, 6}) {
+			if got := o.inquiries(o.pass(times.OrphansInterval)); !slices.Equal(got, []wire.GroupID{5, 6}) {
 				t.Fatalf("asked %v", got)
 			}
 			for i, status := range c.answers {
@@ -639,7 +640,7 @@ func TestOrphansAreForgottenByAgreement(t *testing.T) {
 				t.Errorf("%d alarms", o.Stats().Alarms)
 			}
 			o.restored()
-			if sent := o.pass(recovery.OrphansInterval); !c.forgets && len(sent) == 0 {
+			if sent := o.pass(times.OrphansInterval); !c.forgets && len(sent) == 0 {
 				t.Error("not asked about again")
 			}
 		})
@@ -652,7 +653,7 @@ func TestAnInquiryEndsWithItsOrphan(t *testing.T) {
 	o.status(wire.KindCommit, commit(2))
 	s, _ := o.session(me)
 	o.log(participant.Encode(wire.KindExpire, enc(&twopc.Expire{Client: me, Session: opened, Used: s.Used})))
-	if len(o.inquiries(o.pass(recovery.OrphansInterval))) != 1 {
+	if len(o.inquiries(o.pass(times.OrphansInterval))) != 1 {
 		t.Fatal("no inquiry")
 	}
 	o.do(wire.KindOpenSession, enc(&txn.OpenSession{Client: me, First: 3}))
@@ -666,13 +667,13 @@ func TestAnInquiryEndsWithItsOrphan(t *testing.T) {
 // A session that was used between two checks does not expire, even if the shard's clock has jumped.
 func TestASessionInUseDoesNotExpire(t *testing.T) {
 	o := newPeer(t)
-	o.logAt(o.s.Clock()+2*txn.Timestamp(defaultSessionTimeout), participant.Encode(wire.KindAdvance, enc(&twopc.Advance{})))
-	o.pass(defaultSessionTimeout / recovery.IdleChecks)
+	o.logAt(o.s.Clock()+2*txn.Timestamp(times.DefaultSessionTimeout), participant.Encode(wire.KindAdvance, enc(&twopc.Advance{})))
+	o.pass(times.DefaultSessionTimeout / recovery.IdleChecks)
 	o.want(o.status(wire.KindSubmit, submitHere(2, writes("a"))), txn.StatusCommitted, "submit")
 	stale := twopc.Expire{Client: me, Session: opened, Used: 1}
 	o.log(participant.Encode(wire.KindExpire, enc(&stale)))
 	for range 3 {
-		o.pass(defaultSessionTimeout / recovery.IdleChecks)
+		o.pass(times.DefaultSessionTimeout / recovery.IdleChecks)
 		o.flush()
 	}
 	if _, open := o.session(me); !open || o.Stats().Expired > 0 {

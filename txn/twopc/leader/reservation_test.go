@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/txn/concurrency"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -19,7 +20,7 @@ type turns struct {
 
 func newTurns(t *testing.T) *turns {
 	o := &turns{one: newOne(t), seq: 1}
-	o.now = wire.Time(maxAge)
+	o.now = wire.Time(times.MaxAge)
 	o.contend("a")
 	o.contend("b")
 	return o
@@ -123,7 +124,7 @@ var turnScenarios = []struct {
 	}},
 	{"callers that are gone delay the others once", "", func(o *turns) {
 		o.queue(4)
-		o.sleep(defaultLockTimeout - 1)
+		o.sleep(times.DefaultLockTimeout - 1)
 		o.answered()
 		o.sleep(1)
 		o.answered(2, 3, 4)
@@ -144,7 +145,7 @@ var turnScenarios = []struct {
 		o.want(o.status(wire.KindSubmit, submit(101, join(reserved, writes("a")))), txn.StatusNo, "the holder")
 	}},
 	{"a key does not stay contended", "", func(o *turns) {
-		o.now = o.now.Add(concurrency.ContendedTime)
+		o.now = o.now.Add(times.ContendedTime)
 		o.Tick(o.now)
 		o.ask(1, 0, "a")
 		o.ask(2, 0, "a")
@@ -154,8 +155,8 @@ var turnScenarios = []struct {
 		o.queue(concurrency.MaxTurns)
 		o.ask(5000, 0, "a")
 		o.answered(5000)
-		for range 2 * concurrency.MaxQueueTime / defaultLockTimeout {
-			o.sleep(defaultLockTimeout / 2)
+		for range 2 * times.MaxQueueTime / times.DefaultLockTimeout {
+			o.sleep(times.DefaultLockTimeout / 2)
 			o.update("a")
 		}
 		if o.waits() > 0 {
@@ -163,16 +164,16 @@ var turnScenarios = []struct {
 		}
 	}},
 	{"the wait for a lock begins after the queue", "", func(o *turns) {
-		const ahead = uint64(2*defaultReadTimeout/defaultLockTimeout) + 2
+		const ahead = uint64(2*times.DefaultReadTimeout/times.DefaultLockTimeout) + 2
 		o.queue(ahead + 1)
 		for next := uint64(2); next <= ahead; next++ {
-			o.sleep(defaultLockTimeout / 2)
+			o.sleep(times.DefaultLockTimeout / 2)
 			o.update("a")
 			o.answered(next)
 		}
 		o.send(wire.KindPrepare, prepare(1000, join(o.saw("a"), writes("a"))))
 		o.flush()
-		o.sleep(defaultLockTimeout / 2)
+		o.sleep(times.DefaultLockTimeout / 2)
 		o.send(wire.KindCommit, commit(1000))
 		o.flush()
 		o.answered(ahead + 1)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/tapir"
@@ -114,7 +115,7 @@ var rightsScenarios = []struct {
 		o.ask(billing, wire.KindWatch, o.watchOf("bill/"))
 		o.ask(root, wire.KindRead, o.get("bill/1"))
 		o.expect("then only default", o.heard(), "ReadReply")
-		o.Tick(o.now.Add(defaultReadTimeout))
+		o.Tick(o.now.Add(times.DefaultReadTimeout))
 		o.takeReady()
 		o.expect("the others", o.heard(), strings.Repeat(notReady+", ", 3)+notReady)
 	}},

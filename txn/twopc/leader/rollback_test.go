@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/internal/txn/rollback"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -355,7 +355,7 @@ func TestASilentShardIsNotAwaitedForEver(t *testing.T) {
 	for _, c := range []struct {
 		after  wire.Duration
 		serves bool
-	}{{0, false}, {rollback.Patience - 1, false}, {1, true}} {
+	}{{0, false}, {times.RollbackPatience - 1, false}, {1, true}} {
 		p.now = p.now.Add(c.after)
 		s.Tick(p.now)
 		s.Request(p.now, alice, wire.KindCommit, p.txns[0].commit()[1:])

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -202,7 +203,7 @@ func TestAScanThatWaitsTooLongIsRefused(t *testing.T) {
 	if _, ok := o.scan(txn.ScanRequest{}); ok {
 		t.Fatal("it does not wait")
 	}
-	o.now = o.now.Add(defaultReadTimeout)
+	o.now = o.now.Add(times.DefaultReadTimeout)
 	o.Tick(o.now)
 	o.takeReady()
 	if r := o.refusal(o.replies[0]); r.Reason != txn.ReasonWaited || r.Kind != wire.KindScan || r.Nonce != o.puts {

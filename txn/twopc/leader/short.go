@@ -3,6 +3,7 @@ package leader
 import (
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/txn/short"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -70,7 +71,7 @@ func (s *shortWay) terms(r *read) []byte {
 // ticket ends a turn, and returns the ticket of its reads, or one for a sample.
 func (s *shortWay) ticket(now wire.Time, q *confirmQueue) Ticket {
 	t := q.issueTicket()
-	if t.Number == 0 && s.sample && (s.sampling == 0 || now.Sub(s.sampledAt) > wire.Second) {
+	if t.Number == 0 && s.sample && (s.sampling == 0 || now.Sub(s.sampledAt) > times.SampleLost) {
 		q.tickets++
 		t.Number, s.sampling, s.sampledAt = q.tickets, q.tickets, now
 	}

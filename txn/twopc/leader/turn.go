@@ -12,9 +12,6 @@ import (
 
 // The messages about turns. Package concurrency has their rules.
 
-// maxAge bounds the age that a client can state.
-const maxAge = 60 * wire.Second
-
 var queued = txn.Refusal{Reason: txn.ReasonQueued}
 
 // readWithPurpose takes a read that is about a turn, a wait or old versions.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/test/mutant"
-	"github.com/anodekv/anode/internal/txn/concurrency"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -129,7 +129,7 @@ var turnStories = []story{
 		o.flush()
 		o.says(1, txn.StatusCommitted, false)
 		o.submitIn(0, 2, writes("a2"))
-		o.after(defaultLockTimeout)
+		o.after(times.DefaultLockTimeout)
 		o.says(2, txn.StatusRefused, true)
 		see(!o.has("a2"), "the refused put has no effect")
 	}},
@@ -146,7 +146,7 @@ var turnStories = []story{
 		o.prepareIn(0, 1, writes("a"))
 		o.prepareIn(0, 2, o.saw("b"), writes("a"))
 		o.prepareIn(0, 3, o.saw("a"), writes("c"))
-		o.after(defaultLockTimeout)
+		o.after(times.DefaultLockTimeout)
 		o.says(2, txn.StatusNo, true)
 		o.says(3, txn.StatusNo, false)
 	}},
@@ -185,7 +185,7 @@ var turnStories = []story{
 		}
 		o.submitIn(0, 100, expiring(txn.Timestamp(wire.Millisecond), keys...))
 		o.take(1, turn.ForRun, "a", "")
-		o.pass(2 * concurrency.SweepInterval)
+		o.pass(2 * times.SweepInterval)
 		o.now = o.now.Add(25 * wire.Millisecond)
 		o.take(1, turn.End, "", "")
 		o.NotProposed(o.pending[0])
@@ -224,14 +224,14 @@ var turnStories = []story{
 		o.take(1, turn.ForCommit, "a", "a")
 		o.grants(1)
 		o.prepareIn(1, 2, writes("a"))
-		o.after(3 * defaultLockTimeout)
+		o.after(3 * times.DefaultLockTimeout)
 		o.do(wire.KindCommit, commit(1))
 		o.says(2, txn.StatusYes, false)
 	}},
 	{"a transaction in doubt stops only its own keys", "turn-waits-for-doubt", func(t *testing.T) {
 		o := newPeer(t)
 		o.do(wire.KindPrepare, among(2, writes("a1"), 5))
-		o.after(defaultRecoverAfter)
+		o.after(times.DefaultRecoverAfter)
 		o.take(1, turn.ForMoment, "a", "")
 		o.send(wire.KindSubmit, submitHere(3, writes("a2")))
 		o.flush()
@@ -252,9 +252,9 @@ var turnStories = []story{
 		for rank := range uint64(5) {
 			o.take(rank+1, turn.ForRun, "a", "a")
 		}
-		o.after(defaultRecoverAfter - 1)
+		o.after(times.DefaultRecoverAfter - 1)
 		o.take(1, turn.Alive, "", "")
-		o.after(defaultRecoverAfter - 1)
+		o.after(times.DefaultRecoverAfter - 1)
 		o.take(5, turn.ForRun, "a", "a")
 		o.grants(1)
 		o.after(1)
@@ -273,18 +273,18 @@ var turnStories = []story{
 		o.as(everyKey, wire.KindRead, &txn.ReadRequest{Turn: 1, Purpose: turn.End})
 		o.as(everyKey, wire.KindSubmit, o.submitOf(everyKey, writes("tax/a")))
 		o.as(everyKey, wire.KindSubmit, o.submitOf(everyKey, writes("price/a")))
-		o.after(defaultLockTimeout)
+		o.after(times.DefaultLockTimeout)
 		see(o.has("tax/a") && !o.has("price/a"), "only the user's keys are stable")
 	}},
 	{"expiry waits for one turn", "expiry-spoils-turn", func(t *testing.T) {
 		o := newExpiring(t)
 		o.submitIn(0, 100, expiring(txn.Timestamp(wire.Millisecond), "a"))
 		o.take(1, turn.ForRun, "a", "")
-		o.pass(2 * concurrency.SweepInterval)
+		o.pass(2 * times.SweepInterval)
 		o.take(2, turn.ForRun, "a", "")
 		see(len(o.pending) == 0, "the key stays")
 		o.take(1, turn.End, "", "")
-		o.pass(concurrency.SweepInterval)
+		o.pass(times.SweepInterval)
 		see(len(o.pending) == 1, "the key expires")
 	}},
 	{"expiry waits for the next turn if the last one has saved the key", "", func(t *testing.T) {
@@ -292,10 +292,10 @@ var turnStories = []story{
 		for _, rank := range []uint64{1, 2} {
 			o.submitIn(0, 100*rank, expiring(txn.Timestamp(o.now+1), "a"))
 			o.take(rank, turn.ForRun, "a", "a")
-			o.pass(2 * concurrency.SweepInterval)
+			o.pass(2 * times.SweepInterval)
 			see(len(o.pending) == 0, "the key stays")
 			o.submitIn(rank, 100*rank+1, writes("a"))
-			o.after(2 * concurrency.SweepInterval)
+			o.after(2 * times.SweepInterval)
 		}
 	}},
 	{"transactions that yield do not fill their session", "refusals-pile-up", func(t *testing.T) {
@@ -305,7 +305,7 @@ var turnStories = []story{
 			o.take(1, turn.ForRun, "a", "a")
 			o.prepareIn(0, 1, writes("a"))
 			o.send(wire.KindSubmit, enc(&txn.Submit{ID: tid(2), Session: 1, LowWater: 2, Work: writes("a")}))
-			o.after(defaultLockTimeout)
+			o.after(times.DefaultLockTimeout)
 			o.says(2, txn.StatusRefused, true)
 			see(o.Stats().Records == records, "a refused Submit raises the mark, from its level on")
 			var p twopc.Prepare

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/anodekv/anode/internal/txn/recovery"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -20,10 +20,10 @@ func TestALeaderNamesTheShardsThatDoNotAnswer(t *testing.T) {
 func wrongUnanswered(t *testing.T) string {
 	o := newPeer(t)
 	o.log(participant.Encode(wire.KindPrepare, among(1, writes("a"), 5, 6)))
-	o.pass(recovery.DoubtTime - wire.Second)
+	o.pass(times.DoubtTime - wire.Second)
 	early := o.Stats().Unanswered
 	o.found(5, twopc.InquiryReply{ID: tid(1), Status: txn.StatusYes})
-	o.pass(recovery.DoubtTime)
+	o.pass(times.DoubtTime)
 	late := o.Stats().Unanswered
 	o.Follow(4)
 	if got := fmt.Sprintf("[%s] [%s] [%s]", early, late, o.Stats().Unanswered); got != "[] [shard 6] []" {

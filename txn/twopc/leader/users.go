@@ -4,6 +4,7 @@ import (
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/duty"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -12,10 +13,6 @@ import (
 // User records. Every replica gives the records of its shard to its node. A leader logs those that
 // its node has and its shard lacks. So a record spreads even if its sender has reached only one
 // shard, and returns to a shard that has lost its data.
-
-// spreadInterval is how often a leader looks for records that its shard lacks, unless it has just
-// found more than fit a command.
-const spreadInterval = 50 * wire.Millisecond
 
 // users knows the records of the shard and of its node, and decides what a user may do.
 type users struct {
@@ -56,7 +53,7 @@ func (u *users) spread(now wire.Time) (duties duty.List) {
 	if all.Digest() == own.Digest() || now < u.spreadAt || u.state.Level() < feature.Users || u.inFlight.has(u.spreading) {
 		return nil
 	}
-	u.spreadAt = now.Add(spreadInterval)
+	u.spreadAt = now.Add(times.SpreadInterval)
 	page, _ := rights.Page(func(yield func(*rights.Record) bool) {
 		for r := range all.All() {
 			if own.Lacks(r) && own.Room(r) == nil && r.Check() == nil && !yield(r) {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -276,8 +277,8 @@ func TestRecentCommitsAreForgotten(t *testing.T) {
 	}
 	o.do(wire.KindLevel, enc(&twopc.Level{To: feature.Rollback}))
 	commitAt(2, 100)
-	commitAt(3, 100+recentTime)
-	commitAt(4, 200+recentTime)
+	commitAt(3, 100+times.RecentTime)
+	commitAt(4, 200+times.RecentTime)
 	for seq, want := range map[uint64]bool{2: false, 3: true, 4: true} {
 		if _, ok := o.Committed(tid(seq)); ok != want {
 			t.Errorf("transaction %d: %v", seq, ok)

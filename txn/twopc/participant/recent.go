@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/cespare/xxhash/v2"
@@ -15,13 +15,8 @@ import (
 // find out which transactions are left in part, a shard must know its latest commits over several
 // shards. Their records may be gone, because the client has raised its low-water mark.
 
-const (
-	// recentTime is how long a commit is recent, by the shard's clock. It is many times the time
-	// for which writes wait for the disk.
-	recentTime = 5 * txn.Timestamp(wire.Second)
-	// maxRecent bounds the list. It is enough for 100 ms with 300,000 commits per second.
-	maxRecent = 1 << 15
-)
+// maxRecent bounds the list. It is enough for 100 ms with 300,000 commits per second.
+const maxRecent = 1 << 15
 
 // RecentCommit is a transaction over several shards that has written here.
 type RecentCommit struct {
@@ -55,7 +50,7 @@ func (s *State) rememberCommit(r *record, time txn.Timestamp) {
 	recent := &s.recent
 	recent.list = append(recent.list, RecentCommit{r.id, time, s.clock, r.members})
 	recent.digest += recent.list[len(recent.list)-1].digest()
-	for recent.list[0].Applied < s.clock-recentTime || len(recent.list) > maxRecent {
+	for recent.list[0].Applied < s.clock-times.RecentTime || len(recent.list) > maxRecent {
 		recent.digest -= recent.list[0].digest()
 		recent.list = recent.list[1:]
 	}

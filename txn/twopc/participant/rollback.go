@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -82,7 +83,7 @@ func (r *Reader) EndingCommits() []RecentCommit {
 	if r.own.Moved() {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(r.recent.list), func(c RecentCommit) bool { return c.Time < r.Ending().Time-recentTime })
+	return slices.DeleteFunc(slices.Clone(r.recent.list), func(c RecentCommit) bool { return c.Time < r.Ending().Time-times.RecentTime })
 }
 
 // Rollback removes everything that was committed or prepared at or after a time. The commit

@@ -7,14 +7,11 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/cespare/xxhash/v2"
 )
-
-// usedPrecision is the precision of session.lastUsed. Otherwise each transaction would change the
-// digest of its session.
-const usedPrecision = txn.Timestamp(wire.Second)
 
 // session is what a shard knows about one client.
 type session struct {
@@ -107,7 +104,7 @@ func (s *State) noteRefused(t Transaction, op wire.Op) {
 }
 
 func (s *State) updateLastUsed(open *session) {
-	if s.unusedFor(open) < usedPrecision {
+	if s.unusedFor(open) < times.UsedPrecision {
 		return
 	}
 	s.digest -= open.digest()

@@ -9,6 +9,7 @@ import (
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/history"
@@ -227,7 +228,7 @@ func (s *State) tick(proposed txn.Timestamp) txn.Timestamp {
 // group. The shard's clock follows that time and never goes back. An honest client sends the time
 // of the latest vote, which is only slightly old. A later time can be right if the clocks of
 // another group are wrong. It is then accepted only from the other participants.
-const MaxAhead = txn.Timestamp(wire.Second)
+const MaxAhead = times.MaxAhead
 
 // checkClock records whether the shard's clock is ahead of the time at which the leader proposed
 // the last entry. If it is, commits get timestamps later than the time of day until the wall clocks

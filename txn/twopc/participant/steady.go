@@ -6,6 +6,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/mvcc"
 )
@@ -14,10 +15,6 @@ import (
 // the wall clocks can be set, and the shard's clock stands still after they were ahead. The steady
 // clock is the time of the entry minus the shift, which is the sum of the steps of the wall clocks.
 // The leader notices a step, and logs it before any other entry with the new time.
-
-// maxSetBack is how much earlier than the last entry an entry can be, unless the wall clocks were
-// set back. A leader tolerates an error of [MaxAhead] in each direction before it logs a step.
-const maxSetBack = 2 * MaxAhead
 
 // steps is what the log knows about the wall clocks. It is zero below [feature.Disks].
 type steps struct {
@@ -59,7 +56,7 @@ func (s *State) passTime(proposed txn.Timestamp) {
 	if s.level < feature.Disks {
 		return
 	}
-	if proposed < s.steps.Wall-maxSetBack {
+	if proposed < s.steps.Wall-times.MaxSetBack {
 		s.Step(proposed, s.steps.Shift+proposed-s.steps.Wall)
 	}
 	s.steps.Wall = proposed
