@@ -24,11 +24,11 @@ func (w *Write) bounds() (least, most int64) {
 	return int64(binary.BigEndian.Uint64(w.Old)), int64(binary.BigEndian.Uint64(w.Old[8:]))
 }
 
-func (w *Write) evaluateWithin(now []byte, found bool, expiry Expiry) (Write, Failure) {
+func evaluateWithin(w Write, now []byte, found bool, expiry Expiry) (Write, Failure) {
 	if len(w.Old) != boundsBytes {
 		return Write{}, FailureMalformed
 	}
-	set, why := w.evaluateAdd(now, found, expiry)
+	set, why := evaluateAdd(w, now, found, expiry)
 	n, _ := ParseNumber(set.Value)
 	least, most := w.bounds()
 	if why == FailureOverflow || why == 0 && (n < least || n > most) {

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"math"
-	"slices"
 
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -33,9 +32,4 @@ func (w *Work) HasExpiry() bool {
 		}
 	}
 	return false
-}
-
-// HasExpiringAddition reports whether an [OpAdd] has an expiry.
-func (w *Work) HasExpiringAddition() bool {
-	return slices.ContainsFunc(w.Writes, func(x Write) bool { return x.Op == OpAdd && x.Expiry != 0 })
 }

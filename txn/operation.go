@@ -13,7 +13,7 @@ import (
 // conflict with others who write it.
 //
 // All replicas must get the same result. So a change of what an operation does needs a new feature
-// level.
+// level. The table in operation_table.go has the level, properties and evaluation of each.
 type Operation uint8
 
 const (
@@ -90,57 +90,43 @@ func sum(a, b int64) (int64, bool) {
 	return a + b, true
 }
 
-// Relative reports whether the new value depends on the old one. Otherwise it is known if the
-// transaction commits.
-func (w *Write) Relative() bool { return w.Adds() || w.Appends() }
+func numberIn(value []byte) int64 {
+	n, _ := ParseNumber(value)
+	return n
+}
 
-// Adds reports whether the write is an addition, with or without bounds.
-func (w *Write) Adds() bool { return w.Op == OpAdd || w.Op == OpAddWithin || w.Op == OpAddStrict }
+func lengthOf(value []byte) int64 { return int64(len(value)) }
 
-// Appends reports whether the write appends to the value.
-func (w *Write) Appends() bool { return w.Op == OpAppend || w.Op == OpAppendStrict }
+func evaluateSet(w Write, _ []byte, _ bool, _ Expiry) (Write, Failure) {
+	return Write{Key: w.Key, Value: w.Value, Delete: w.Delete, Expiry: w.Expiry}, 0
+}
 
-// HasSum reports whether the shard returns a sum for the write.
-func (w *Write) HasSum() bool { return w.Adds() || w.Op == OpAppendStrict }
+func evaluateIfAbsent(w Write, now []byte, found bool, expiry Expiry) (Write, Failure) {
+	if found {
+		return Write{}, FailureCondition
+	}
+	return evaluateSet(w, now, found, expiry)
+}
 
-// Evaluate returns the [OpSet] that has the same effect as w on a key that holds now, with an
-// expiry. If w cannot be executed, the Failure is not 0. The result may share memory with w, but
-// not with now.
-func (w *Write) Evaluate(now []byte, found bool, expiry Expiry) (Write, Failure) {
-	set := Write{Key: w.Key, Value: w.Value, Delete: w.Delete, Expiry: w.Expiry}
-	switch w.Op {
-	case OpSet:
-	case OpAdd:
-		return w.evaluateAdd(now, found, expiry)
-	case OpAddWithin:
-		return w.evaluateWithin(now, found, expiry)
-	case OpAddStrict:
-		return w.evaluateStrictAdd(now, found, expiry)
-	case OpAppendStrict:
-		return w.evaluateStrictAppend(now, found, expiry)
-	case OpAppend:
-		if len(now)+len(w.Value) > MaxValueBytes {
-			return Write{}, FailureTooLarge
-		}
-		set.Expiry = expiry
-		if found {
-			set.Value = slices.Concat(now, w.Value)
-		}
-	case OpIfAbsent:
-		if found {
-			return Write{}, FailureCondition
-		}
-	case OpIfEqual:
-		if !found || !bytes.Equal(now, w.Old) {
-			return Write{}, FailureCondition
-		}
-	default:
-		return Write{}, FailureMalformed
+func evaluateIfEqual(w Write, now []byte, found bool, expiry Expiry) (Write, Failure) {
+	if !found || !bytes.Equal(now, w.Old) {
+		return Write{}, FailureCondition
+	}
+	return evaluateSet(w, now, found, expiry)
+}
+
+func evaluateAppend(w Write, now []byte, found bool, expiry Expiry) (Write, Failure) {
+	if len(now)+len(w.Value) > MaxValueBytes {
+		return Write{}, FailureTooLarge
+	}
+	set := Write{Key: w.Key, Value: w.Value, Delete: w.Delete, Expiry: expiry}
+	if found {
+		set.Value = slices.Concat(now, w.Value)
 	}
 	return set, 0
 }
 
-func (w *Write) evaluateAdd(now []byte, found bool, expiry Expiry) (Write, Failure) {
+func evaluateAdd(w Write, now []byte, found bool, expiry Expiry) (Write, Failure) {
 	delta, ok := ParseNumber(w.Value)
 	if !ok {
 		return Write{}, FailureMalformed
@@ -171,7 +157,7 @@ func (w *Write) Then(next *Write) (both Write, why Failure, ok bool) {
 	case w.Adds() && next.Adds():
 		both, ok = w.thenWithin(next)
 		return both, 0, ok
-	case w.Op == OpAddWithin: // no later write lifts its condition
+	case w.Relative() && w.Op.row().conditional: // no later write lifts its condition
 		return Write{}, 0, false
 	case w.Op == OpAppend && next.Op == OpAppend:
 		return Write{Key: w.Key, Op: OpAppend, Value: slices.Concat(w.Value, next.Value)}, 0, true

@@ -5,8 +5,6 @@ import (
 	"math"
 	"strings"
 	"testing"
-
-	"pgregory.net/rapid"
 )
 
 func TestEvaluate(t *testing.T) {
@@ -67,51 +65,4 @@ func effect(w *Write, now []byte, found bool) string {
 	default:
 		return string(set.Value)
 	}
-}
-
-// Two writes of one key become one with the same effect, whatever the key holds. Only sums may fit
-// that did not fit on the way, and what a later write replaces is not checked.
-func TestThenHasTheEffectOfBoth(t *testing.T) {
-	value := rapid.SampledFrom([]string{"", "a", "5", "-3", "9223372036854775807"})
-	write := rapid.Custom(func(t *rapid.T) *Write {
-		w := &Write{Op: Operation(rapid.IntRange(int(OpSet), int(OpIfEqual)).Draw(t, "op")), Value: []byte(value.Draw(t, "value"))}
-		switch w.Op {
-		case OpAdd:
-			w.Value = Number(rapid.Int64Range(-9, 9).Draw(t, "delta"))
-		case OpIfEqual:
-			w.Old = []byte(value.Draw(t, "old"))
-			fallthrough
-		case OpSet, OpIfAbsent:
-			if w.Delete = rapid.Bool().Draw(t, "delete"); w.Delete {
-				w.Value = nil
-			}
-		}
-		return w
-	})
-	rapid.Check(t, func(t *rapid.T) {
-		first, second := write.Draw(t, "first"), write.Draw(t, "second")
-		both, why, ok := first.Then(second)
-		if !ok {
-			if !first.Relative() || second.Op == OpSet {
-				t.Fatalf("%+v and then %+v is not known", first, second)
-			}
-			return
-		}
-		now, found := []byte(value.Draw(t, "now")), rapid.Bool().Draw(t, "found")
-		if !found {
-			now = nil
-		}
-		between, failed := first.Evaluate(now, found, 0)
-		if failed != 0 {
-			return
-		}
-		want := effect(second, between.Value, !between.Delete)
-		got := why.String()
-		if why == 0 {
-			got = effect(&both, now, found)
-		}
-		if got != want {
-			t.Fatalf("%+v and then %+v on %q %v: %q, want %q", first, second, now, found, got, want)
-		}
-	})
 }

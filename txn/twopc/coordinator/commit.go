@@ -168,17 +168,9 @@ func (t *transaction) unsupported() bool {
 		if t.merged && p.group.level < feature.Parts {
 			return true
 		}
-		if p.group.level < feature.Whole && p.work.HasExpiringAddition() {
-			return true
-		}
-		if p.group.level < feature.HotKeys && slices.ContainsFunc(p.work.Writes, hasBoundsOrIsStrict) {
-			return true
-		}
-		return p.group.level < feature.Operations && p.work.HasOperations()
+		return p.work.MissingLevel(p.group.level) != 0
 	})
 }
-
-func hasBoundsOrIsStrict(w txn.Write) bool { return w.Op == txn.OpAddWithin || w.IsStrict() }
 
 // withoutExpiry returns a group that is too old for an expiry or a reserved key of t, or nil.
 func (t *transaction) withoutExpiry() *group {

@@ -35,6 +35,21 @@ func TestOperationsAreSentOnlyToShardsThatKnowThem(t *testing.T) {
 	}
 }
 
+func TestEachOperationWaitsForItsLevel(t *testing.T) {
+	for op := txn.OpSet + 1; op != 0; op++ {
+		for _, level := range []wire.Level{op.Level() - 1, op.Level()} {
+			c, keys := early(t)
+			c.groups[0].level = level
+			c.Commit(0, 1, txn.Work{Writes: []txn.Write{{Key: []byte(keys[0]), Op: op}}})
+			r := c.Ready()
+			refused := len(r.Send) == 0 && len(r.Done) == 1 && r.Done[0].Result == ResultUnsupported
+			if refused != (level < op.Level()) {
+				t.Errorf("operation %d at level %d: %+v", op, level, r)
+			}
+		}
+	}
+}
+
 // The caller gets all sums. If transaction recovery has committed the transaction before a vote
 // arrived, they come with the answers to the Commit.
 func TestSums(t *testing.T) {

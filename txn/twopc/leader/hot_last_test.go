@@ -49,12 +49,12 @@ var lastScenarios = []hotScenario{
 		o.expect("a later commit", r.Status == txn.StatusCommitted && r.Time > near.Last, true)
 		o.expect("far ahead", o.as(root, wire.KindPrepare, far), votedYes)
 	}},
-	{"below the level it only votes, and bounds are unknown", "last-without-level bounds-without-level", func(*hotShard) {
+	{"below the level it only votes, and bounds are unknown", "last-without-level operation-logged-below-level", func(*hotShard) {
 		o := newHotShard(feature.HotKeys - 1)
 		o.expect("the vote", o.as(root, wire.KindPrepare, o.last(writes("h"))), votedYes)
 		add := txn.AddWithin(1, 0, 1)
 		add.Key = []byte("n")
-		o.expect("an addition", o.as(root, wire.KindSubmit, o.submitOf(root, txn.Work{Writes: []txn.Write{add}})), "no")
+		o.expect("an addition", o.as(root, wire.KindSubmit, o.submitOf(root, txn.Work{Writes: []txn.Write{add}})), malformed)
 	}},
 	{"an unsure version saves no validation", "unsure-read-is-proof unsure-page-is-proof only-last-is-unsure", func(o *hotShard) {
 		o.as(root, wire.KindSubmit, o.submitOf(root, writes("old", "gone")))

@@ -50,14 +50,13 @@ func (v validity) predatesLoss(command participant.Command) bool {
 
 // checkRequest checks what only the leader can check. The log accepts these commands.
 func (v validity) checkRequest(wall txn.Timestamp, from sender, command participant.Command) *txn.Refusal {
-	if t, ok := command.(participant.Transaction); ok && v.state.Level() < feature.Operations && t.Work().HasOperations() {
-		return participant.Malformed("the shard evaluates no operations before feature level %d", feature.Operations)
+	if t, ok := command.(participant.Transaction); ok {
+		if needed := t.Work().MissingLevel(v.state.Level()); needed != 0 {
+			return participant.Malformed("the shard does not evaluate this operation before feature level %d", needed)
+		}
 	}
 	if t, ok := command.(participant.Transaction); ok && v.state.Level() < feature.Expiry && t.Work().HasExpiry() {
 		return participant.Malformed("no key expires before feature level %d", feature.Expiry)
-	}
-	if t, ok := command.(participant.Transaction); ok && v.state.Level() < feature.Whole && t.Work().HasExpiringAddition() {
-		return participant.Malformed("no addition has an expiry before feature level %d", feature.Whole)
 	}
 	if v.state.TooOldFor(command) {
 		return participant.Malformed("reserved keys, users or moves of slots need a higher feature level than the shard's, %d", v.state.Level())

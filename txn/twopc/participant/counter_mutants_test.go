@@ -13,3 +13,7 @@ func TestMutantsOfCounters(t *testing.T) {
 		mutant.Catch(t, name, "merged additions", func() string { return wrongCounterExpiry(t) })
 	}
 }
+
+func TestMutantOfTheLevelsOfOperations(t *testing.T) {
+	mutant.Catch(t, "bounds-without-level", "each operation below its level", func() string { return evaluatedTooEarly(t) })
+}

@@ -54,11 +54,11 @@ func (r *Reader) evaluate(work *txn.Work, parts txn.Parts) evaluated {
 	}
 	for i := range e.writes {
 		w := &e.writes[i]
-		if w.Op == txn.OpAdd && r.level < feature.Whole {
-			w.Expiry = 0
-		}
-		if w.Op >= txn.OpAddWithin && r.level < feature.HotKeys {
+		if w.Op.Level() > r.level {
 			return evaluated{key: w.Key, why: txn.FailureMalformed} // as in versions without it
+		}
+		if w.Level() > r.level {
+			w.Expiry = 0 // older versions ignore it
 		}
 		now, found := r.store.Latest(w.Key)
 		expiry := txn.Expiry(now.Expires)
@@ -73,14 +73,11 @@ func (r *Reader) evaluate(work *txn.Work, parts txn.Parts) evaluated {
 		if why != 0 {
 			return evaluated{key: w.Key, why: why}
 		}
-		if w.Adds() {
-			n, _ := txn.ParseNumber(set.Value)
-			if e.sums = append(e.sums, n); sums != nil {
-				sums[string(w.Key)] = w
-			}
+		if w.HasSum() {
+			e.sums = append(e.sums, w.Sum(set.Value))
 		}
-		if w.Op == txn.OpAppendStrict {
-			e.sums = append(e.sums, int64(len(set.Value)))
+		if sums != nil && w.Adds() {
+			sums[string(w.Key)] = w
 		}
 		*w = set
 	}

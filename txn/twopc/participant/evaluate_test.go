@@ -1,6 +1,8 @@
 package participant
 
 import (
+	"fmt"
+	"math"
 	"slices"
 	"testing"
 
@@ -118,6 +120,33 @@ func evaluatesBelowItsLevel(t *testing.T) bool {
 	o.do(wire.KindSubmit, submit(1, add("n", 5)))
 	o.do(wire.KindSubmit, submit(2, add("n", 5)))
 	return string(o.Value([]byte("n")).Value) != "5"
+}
+
+// An older leader can log an operation of a later level, and so can a merge of proposals. Replicas
+// of all versions must then find it malformed.
+func TestEachOperationWaitsForItsLevel(t *testing.T) {
+	if wrong := evaluatedTooEarly(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func evaluatedTooEarly(t *testing.T) string {
+	for op := range txn.Operation(math.MaxUint8) {
+		if op.Level() <= feature.Operations {
+			continue
+		}
+		w := txn.AddWithin(1, 0, 1)
+		w.Key, w.Op = []byte("n"), op
+		_, want := w.Evaluate(nil, false, 0)
+		for level, want := range map[wire.Level]txn.Failure{op.Level() - 1: txn.FailureMalformed, op.Level(): want} {
+			o := newOne(t)
+			o.log(Encode(wire.KindLevel, enc(&twopc.Level{To: level})))
+			if r := o.do(wire.KindSubmit, submit(1, txn.Work{Writes: []txn.Write{w}})); r.Failure != want {
+				return fmt.Sprintf("operation %d at level %d fails with %q, want %q", op, level, r.Failure, want)
+			}
+		}
+	}
+	return ""
 }
 
 // Short appends to long values must not make a transaction that takes more memory than others.
