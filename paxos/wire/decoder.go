@@ -228,44 +228,46 @@ func (d *Decoder) Int() int64 {
 
 // integer decodes an integer of any form. A negative one is returned in two's complement.
 func (d *Decoder) integer() (u uint64, negative bool) {
-	if len(d.b) == 0 {
+	switch b, be := d.b, binary.BigEndian; {
+	case len(b) == 0:
 		d.fail(errCut)
-		return 0, false
-	}
-	first := d.b[0]
-	switch {
-	case first < 0x80:
-		d.b = d.b[1:]
-		return uint64(first), false
-	case first >= 0xe0:
-		d.b = d.b[1:]
-		return uint64(int8(first)), true
-	case first < 0xcc || first > 0xd3:
+	case b[0] < 0x80:
+		return d.unsigned(uint64(b[0]), 1)
+	case b[0] >= 0xe0:
+		return d.signed(int64(int8(b[0])), 1)
+	case b[0] < 0xcc || b[0] > 0xd3:
 		d.fail(errType)
-		return 0, false
-	}
-	width := 1 << (first & 3)
-	if len(d.b) <= width {
+	case len(b) <= 1<<(b[0]&3):
 		d.fail(errCut)
-		return 0, false
-	}
-	b := d.b[1 : 1+width]
-	d.b = d.b[1+width:]
-	switch width {
-	case 1:
-		u = uint64(b[0])
-	case 2:
-		u = uint64(binary.BigEndian.Uint16(b))
-	case 4:
-		u = uint64(binary.BigEndian.Uint32(b))
+	case b[0] == 0xcf:
+		return d.unsigned(be.Uint64(b[1:]), 9)
+	case b[0] == 0xd3:
+		return d.signed(int64(be.Uint64(b[1:])), 9)
+	case b[0] == 0xce:
+		return d.unsigned(uint64(be.Uint32(b[1:])), 5)
+	case b[0] == 0xd2:
+		return d.signed(int64(int32(be.Uint32(b[1:]))), 5)
+	case b[0] == 0xcd:
+		return d.unsigned(uint64(be.Uint16(b[1:])), 3)
+	case b[0] == 0xd1:
+		return d.signed(int64(int16(be.Uint16(b[1:]))), 3)
+	case b[0] == 0xcc:
+		return d.unsigned(uint64(b[1]), 2)
 	default:
-		u = binary.BigEndian.Uint64(b)
+		return d.signed(int64(int8(b[1])), 2)
 	}
-	if first < 0xd0 {
-		return u, false
-	}
-	unused := 64 - 8*width
-	i := int64(u) << unused >> unused
+	return 0, false
+}
+
+// unsigned skips the bytes of an integer, and returns it as integer does.
+func (d *Decoder) unsigned(u uint64, bytes int) (_ uint64, negative bool) {
+	d.b = d.b[bytes:]
+	return u, false
+}
+
+// signed is like unsigned.
+func (d *Decoder) signed(i int64, bytes int) (_ uint64, negative bool) {
+	d.b = d.b[bytes:]
 	return uint64(i), i < 0
 }
 

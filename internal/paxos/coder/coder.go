@@ -64,10 +64,14 @@ func (c *Coder) Struct(n int) {
 
 // StructWithOptional begins a struct of n fields and some optional ones, of which used says whether
 // they have a value. It returns how many of them the caller must code: up to the last used one, or
-// all when decoding.
+// those that were sent when decoding.
 func (c *Coder) StructWithOptional(n int, used ...bool) int {
+	if c.in != nil {
+		c.left = c.in.Struct()
+		return min(max(c.left-n, 0), len(used))
+	}
 	more := len(used)
-	for c.in == nil && more > 0 && !used[more-1] {
+	for more > 0 && !used[more-1] {
 		more--
 	}
 	c.Struct(n + more)
