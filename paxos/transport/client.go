@@ -21,6 +21,7 @@ type ClientConn struct {
 	direct   []Datagram    // in use during one Send
 	fallen   atomic.Int32  // the number of nodes with fallback set
 	nextRecv nextRecv
+	clock    clock
 
 	// The other fields are guarded by mu.
 	ports   map[wire.Addr]*remotePort
@@ -61,7 +62,7 @@ func OpenAuto(addr wire.Addr, o Options, keys wire.Keys) *ClientConn {
 }
 
 func newClientConn(udp *dualConn, keys wire.Keys, timeouts tcpTimeouts) *ClientConn {
-	c := &ClientConn{manager: newTunnels(keys, timeouts), udp: udp, woken: make(chan struct{}, 1), ports: map[wire.Addr]*remotePort{}}
+	c := &ClientConn{manager: newTunnels(keys, timeouts), udp: udp, woken: make(chan struct{}, 1), ports: map[wire.Addr]*remotePort{}, clock: newClock()}
 	c.arrivals.wake, c.arrivals.large = c.Wake, newInbox(c.Wake)
 	return c
 }
@@ -132,24 +133,25 @@ func (c *ClientConn) sendTunneled(batch []Datagram) (first error) {
 	if c.ctx.Err() != nil {
 		return fmt.Errorf("send: %w", net.ErrClosed)
 	}
-	now := time.Now()
+	now := c.clock.now()
 	for i := range batch {
 		d := &batch[i]
 		if err := sendable(d, d.Addr.Addr().Unmap().Is4(), MaxStreamed); err != nil {
 			first = cmp.Or(first, err)
 			continue
 		}
-		if c.udp != nil {
-			c.udp.streams.learnLogin(d) // for probes, also while the datagrams take a tunnel
-		}
 		p := c.port(d.Addr)
 		udp, tcp := c.choose(now, p)
 		if udp {
 			c.direct = append(c.direct, *d)
 		}
-		if tcp {
-			c.sendThrough(c.tunnelTo(p.node), d.Addr.Port()-p.node.base.Port(), d.Data)
+		if !tcp {
+			continue
 		}
+		if c.udp != nil {
+			c.udp.streams.learnLogin(d) // for probes
+		}
+		c.sendThrough(c.tunnelTo(p.node), d.Addr.Port()-p.node.base.Port(), d.Data)
 	}
 	return first
 }
@@ -193,7 +195,7 @@ func (c *ClientConn) carry(p *peer, opened chan<- struct{}) {
 func (c *ClientConn) Recv(into []Datagram, wait time.Duration) (n int, err error) {
 	a, room := &c.arrivals, into
 	a.large.release()
-	if a.some.Load() > 0 || a.large.some.Load() > 0 {
+	if a.waiting() {
 		room, wait = into[:len(into)/2], 0
 	}
 	if done := c.nextRecv.begin(); done != nil {
@@ -208,6 +210,9 @@ func (c *ClientConn) Recv(into []Datagram, wait time.Duration) (n int, err error
 	}
 	if err != nil {
 		return 0, err
+	}
+	if !a.waiting() {
+		return n, nil
 	}
 	n += a.large.pop(into[n : (n+len(into)+1)/2])
 	return n + a.pop(into[n:]), nil

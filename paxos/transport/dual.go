@@ -151,6 +151,9 @@ func (c *dualConn) takesHashed(d Datagram) bool {
 
 // sendLarge passes the large datagrams of a Send to the streams, those for one address together.
 func (c *dualConn) sendLarge() (err error) {
+	if len(c.large) == 0 {
+		return nil
+	}
 	slices.SortStableFunc(c.large, func(a, b Datagram) int { return a.Addr.Compare(b.Addr) })
 	for rest := c.large; len(rest) > 0 && err == nil; {
 		n := 1

@@ -1,7 +1,7 @@
 package transport
 
 import (
-	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,6 +23,7 @@ func (c *ClientConn) choose(now time.Time, p *remotePort) (udp, tcp bool) {
 	}
 	if p.unanswered.IsZero() {
 		p.unanswered = now
+		return true, false
 	}
 	silent := now.Sub(p.unanswered) >= c.timeouts.silent
 	if p.addr == n.base { // its questions change nothing, so they serve as probes
@@ -127,26 +128,27 @@ func (c *ClientConn) probe(p *remotePort) bool {
 
 // nextRecv lets probes wait until the socket has been read.
 type nextRecv struct {
-	mu   sync.Mutex
-	done chan struct{} // or nil if nobody waits
+	done atomic.Pointer[chan struct{}] // or nil if nobody waits
 }
 
 // await returns a channel that is closed at the end of the next Recv that begins.
 func (r *nextRecv) await() <-chan struct{} {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.done == nil {
-		r.done = make(chan struct{})
+	for {
+		if done := r.done.Load(); done != nil {
+			return *done
+		}
+		if done := make(chan struct{}); r.done.CompareAndSwap(nil, &done) {
+			return done
+		}
 	}
-	return r.done
 }
 
 // begin returns the channel that this Recv must close, or nil.
-func (r *nextRecv) begin() (done chan struct{}) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	done, r.done = r.done, nil
-	return done
+func (r *nextRecv) begin() chan struct{} {
+	if r.done.Load() == nil {
+		return nil
+	}
+	return *r.done.Swap(nil) // only the owner takes it
 }
 
 // opens reports whether a node accepts a tunnel.

@@ -19,9 +19,7 @@ func unreadAnswerIsLost(t *testing.T) (wrong string) {
 	answered := make(chan bool, 1)
 	go func() { answered <- client.probe(client.ports[n.ports[0].Local()]) }()
 	eventually(t, "the time of the probe is over", func() bool {
-		client.nextRecv.mu.Lock()
-		defer client.nextRecv.mu.Unlock()
-		return client.nextRecv.done != nil || len(answered) > 0
+		return client.nextRecv.done.Load() != nil || len(answered) > 0
 	})
 	// The test reads below the client, because it cannot tell when the answer is in the socket.
 	eventually(t, "the answer arrives", func() bool {

@@ -187,6 +187,9 @@ func (b *inbox) pop(into []Datagram) (n int) {
 
 // release frees the memory of the frames that pop has returned.
 func (b *inbox) release() {
+	if len(b.popped) == 0 {
+		return
+	}
 	for _, buffer := range b.popped {
 		wire.PutBuffer(buffer)
 	}

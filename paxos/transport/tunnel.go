@@ -107,6 +107,9 @@ func (a *arrivals) push(from wire.Addr, data []byte) bool {
 	return true
 }
 
+// waiting reports whether a datagram of any size waits.
+func (a *arrivals) waiting() bool { return a.some.Load() > 0 || a.large.some.Load() > 0 }
+
 // pop returns small datagrams. They are valid until the next call.
 func (a *arrivals) pop(into []Datagram) int {
 	if a.some.Load() == 0 {

@@ -22,6 +22,7 @@ type udpConn struct {
 	file  *os.File // the socket, for the poller
 	raw   syscall.RawConn
 	local wire.Addr
+	clock clock
 
 	// open is read-locked while a call uses the descriptor. Close locks it before it closes the
 	// descriptor, so that no call can use a number that now belongs to another file.
@@ -45,7 +46,7 @@ type udpConn struct {
 // ListenUDP opens a socket at addr, IPv4 or IPv6; port 0 selects a free port. The port is not
 // shared. It fails with [ErrAddress], or with the system's error.
 func ListenUDP(addr wire.Addr, o Options) (Conn, error) {
-	c := &udpConn{fd: -1}
+	c := &udpConn{fd: -1, clock: newClock()}
 	if err := c.listen(addr, o); err != nil {
 		_ = c.closeFile() // the first error matters
 		return nil, fmt.Errorf("listen on udp %v: %w", addr, err)

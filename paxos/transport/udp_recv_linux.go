@@ -72,7 +72,16 @@ func (r *receiveState) grow(more int) {
 		r.msgs[i].hdr.Iov = &r.iovs[i]
 		r.msgs[i].hdr.SetIovlen(1)
 		r.msgs[i].hdr.Control = (*byte)(unsafe.Pointer(&r.sizes[i]))
+		r.prepare(i)
 	}
+}
+
+// prepare resets what the system writes into the arguments of a buffer that it fills. It leaves
+// those of the other buffers alone.
+func (r *receiveState) prepare(i int) {
+	r.msgs[i].hdr.Namelen = uint32(len(r.names[i]))
+	r.msgs[i].hdr.SetControllen(int(unsafe.Sizeof(r.sizes[i])))
+	r.sizes[i] = joinedMessage{}
 }
 
 func (c *udpConn) Recv(into []Datagram, wait time.Duration) (int, error) {
@@ -88,7 +97,7 @@ func (c *udpConn) Recv(into []Datagram, wait time.Duration) (int, error) {
 
 // sleep waits until a datagram arrives, Wake is called, or the time has passed.
 func (c *udpConn) sleep(into []Datagram, wait time.Duration) (int, error) {
-	now := time.Now()
+	now := c.clock.now()
 	until := now.Add(wait)
 	c.sleeping.Store(true)
 	defer c.sleeping.Store(false)
@@ -104,7 +113,7 @@ func (c *udpConn) sleep(into []Datagram, wait time.Duration) (int, error) {
 			return n, err
 		}
 		c.recv.armed = time.Time{}
-		if now = time.Now(); !now.Before(until) {
+		if now = c.clock.now(); !now.Before(until) {
 			return 0, nil
 		}
 	}
@@ -127,11 +136,10 @@ func (c *udpConn) await(into []Datagram) (n int, passed bool, err error) {
 	r.into, r.n, r.err = into, 0, nil
 	err = c.raw.Read(r.attempt)
 	r.into = nil
-	passed = errors.Is(err, os.ErrDeadlineExceeded)
-	switch {
-	case r.n > 0 || r.err != nil:
+	if r.n > 0 || r.err != nil {
 		return r.n, false, r.err
-	case passed, err == nil:
+	}
+	if passed = errors.Is(err, os.ErrDeadlineExceeded); passed || err == nil {
 		// After the process was stopped, the poller may report the deadline before the datagrams
 		// that have arrived. They must not be missed, because this replica would take the others
 		// for dead.
@@ -160,10 +168,6 @@ func (c *udpConn) receive(into []Datagram) (int, error) {
 // fill receives into so many buffers at most.
 func (c *udpConn) fill(want int) error {
 	r := &c.recv
-	for i := range want {
-		r.msgs[i].hdr.Namelen = uint32(len(r.names[i]))
-		r.msgs[i].hdr.SetControllen(int(unsafe.Sizeof(r.sizes[i])))
-	}
 	c.counters.recvCalls.Add(1)
 	// The call does not block, so the scheduler need not know about it. With Syscall6, the
 	// scheduler would take the processor away from calls that last longer than 20 µs, as those with
@@ -177,7 +181,7 @@ func (c *udpConn) fill(want int) error {
 	for i := range int(got) {
 		n, first := int(r.msgs[i].n), len(r.arrived)
 		r.arrived = appendPackets(r.arrived, Datagram{Addr: r.names[i].get(), Data: r.buffers[i][:n:n]}, &r.sizes[i])
-		r.sizes[i] = joinedMessage{}
+		r.prepare(i)
 		if r.joining.count(r.arrived[first:]) {
 			r.joining.apply(c.fd)
 		}
