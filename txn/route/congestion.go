@@ -34,7 +34,7 @@ func (c *congestion) add(took wire.Duration) {
 // last answers were delayed.
 func (s *Sender) Congestion() wire.Duration {
 	c := &s.congestion
-	if c.answers == 0 {
+	if c.answers == 0 || c.took[(c.answers-1)%len(c.took)] <= promptAnswer {
 		return 0
 	}
 	delay := slices.Min(c.took[:min(c.answers, len(c.took))]) - promptAnswer

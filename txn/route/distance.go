@@ -27,7 +27,7 @@ func (r *Request) latency() *latency {
 	if r.Held {
 		return &r.Group.held
 	}
-	return &r.progress().latency
+	return &r.progress.latency
 }
 
 // stopwatch says what the answer to a request shows about the latency.

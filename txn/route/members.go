@@ -55,6 +55,9 @@ func (s *Sender) AskDirectory() bool {
 	return due
 }
 
+// WantsDirectory is [Sender.AskDirectory], but forgets nothing.
+func (s *Sender) WantsDirectory() bool { return s.asking.due }
+
 // Saw takes the view in the header of a frame from a group.
 func (s *Sender) Saw(now wire.Time, id wire.GroupID, v wire.View) {
 	if v.Epoch().Configuration() == 0 {

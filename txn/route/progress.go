@@ -22,20 +22,22 @@ type progress struct {
 	stall   stall
 }
 
-func (r *Request) progress() *progress {
-	if r.Kind == wire.KindRead || r.Kind == wire.KindValidate || r.Kind == wire.KindScan {
-		return &r.Group.reads
+// progressOf returns the progress with the requests of a kind.
+func (g *Group) progressOf(kind wire.Kind) *progress {
+	switch kind {
+	case wire.KindRead, wire.KindValidate, wire.KindScan:
+		return &g.reads
+	case wire.KindWatch:
+		return &g.watches
+	default:
+		return &g.commands
 	}
-	if r.Kind == wire.KindWatch {
-		return &r.Group.watches
-	}
-	return &r.Group.commands
 }
 
 // repeatAt returns now if a request that is due must be repeated. If a copy would only add to the
 // work of a busy group, it returns when to look again.
 func (s *Sender) repeatAt(now wire.Time, r *Request) wire.Time {
-	g, p := r.Group, r.progress()
+	g, p := r.Group, r.progress
 	silentAt := p.answeredAt.Add(s.cfg.Retry)
 	switch {
 	case g.lost:

@@ -26,6 +26,8 @@ type Request struct {
 	number  uint64         // orders requests that are due at the same time
 	timer   int            // index in Sender.timers, or noTimer
 	inGroup int            // index in Group.requests
+	// progress is that of its group with its kind.
+	progress *progress
 	// rank numbers the reads, or the commands, to one group. sentAfter is the highest rank when the
 	// last copy was sent.
 	rank, sentAfter uint64
@@ -52,6 +54,16 @@ type Request struct {
 	// awaitsDisks means that the leader has the request, and the answer waits for disks.
 	awaitsDisks bool
 	stopwatch   stopwatch
+	// revise is that of [Sender.SendRevised], until the second copy is sent.
+	revise func(kind wire.Kind, first []byte) []byte
+}
+
+// nextBody returns the body of the next copy.
+func (r *Request) nextBody() []byte {
+	if r.revise != nil {
+		r.Body, r.revise = r.revise(r.Kind, r.Body), nil
+	}
+	return r.Body
 }
 
 // mayMeetLocks reports whether a leader may let the request wait for a lock, and a copy is cheap. A
@@ -80,7 +92,7 @@ func (r *Request) Answered(now wire.Time, by wire.ReplicaID) {
 // foundLeader records that a replica has answered as the leader, even if it does not serve yet.
 func (r *Request) foundLeader(now wire.Time, by wire.ReplicaID) {
 	r.Group.served(now, r, by)
-	if p := r.progress(); by == r.Group.leader && r.rank > p.answered {
+	if p := r.progress; by == r.Group.leader && r.rank > p.answered {
 		p.answered, p.answeredAt = r.rank, now
 	}
 	r.Group.streamed.answered(now, r)

@@ -108,10 +108,11 @@ func (s *Sender) Send(now wire.Time, r *Request) {
 	s.transmit(now, r, r.Group.leader)
 }
 
-// SendFirst is like Send, but the first copy has another body.
-func (s *Sender) SendFirst(now wire.Time, r *Request, first []byte) {
+// SendRevised is like Send, but later copies have the body that revise makes of the first one. Most
+// requests have no later copy, and so are encoded once.
+func (s *Sender) SendRevised(now wire.Time, r *Request, revise func(kind wire.Kind, first []byte) []byte) {
 	s.Send(now, r)
-	(*s.cfg.Out)[len(*s.cfg.Out)-1].Body = first
+	r.revise = revise
 }
 
 // Propose is like Send, but the first copy goes to all replicas, as a [wire.KindPropose] with the
@@ -129,7 +130,8 @@ func (s *Sender) Propose(now wire.Time, r *Request, proposal []byte) {
 
 func (s *Sender) add(now wire.Time, r *Request) {
 	s.number++
-	p := r.progress()
+	r.progress = r.Group.progressOf(r.Kind)
+	p := r.progress
 	p.sent++
 	p.stall.add(now, s.cfg.RetryMax)
 	r.number, r.rank, r.sentAfter = s.number, p.sent, p.sent
@@ -145,7 +147,7 @@ func (s *Sender) add(now wire.Time, r *Request) {
 // Stop forgets a request, because it is answered or its answer is no longer needed.
 func (s *Sender) Stop(r *Request) {
 	s.timers.remove(r.timer)
-	r.progress().stall.open--
+	r.progress.stall.open--
 	rest := r.Group.requests
 	last := len(rest) - 1
 	rest[r.inGroup] = rest[last]
@@ -157,9 +159,9 @@ func (s *Sender) Stop(r *Request) {
 // transmit sends a copy to one replica and sets the time by which an answer is expected.
 func (s *Sender) transmit(now wire.Time, r *Request, to wire.ReplicaID) {
 	r.sentTo, r.sentAt, r.postponed, r.toAll = to, now, false, false
-	r.sentAfter = r.progress().sent
+	r.sentAfter = r.progress.sent
 	r.outstanding++
-	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, to}, Kind: r.Kind, Proof: s.proofFor(r.Group, to), Body: r.Body, View: r.Group.complaint()})
+	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, to}, Kind: r.Kind, Proof: s.proofFor(r.Group, to), Body: r.nextBody(), View: r.Group.complaint()})
 	tries, wait := r.tries, r.Wait
 	if r.Group.suspects(to) {
 		tries = 0 // it seems to be dead: turn soon to the others, who will know the next leader

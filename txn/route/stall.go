@@ -32,7 +32,7 @@ func (s *stall) add(now wire.Time, pause wire.Duration) {
 
 // missed records that a request has not reached a leader that serves.
 func (r *Request) missed(now wire.Time) {
-	s := &r.progress().stall
+	s := &r.progress.stall
 	if !s.lasts {
 		s.lasts, s.since = true, now
 	}
@@ -42,7 +42,7 @@ func (r *Request) missed(now wire.Time) {
 
 // reached records that a leader that serves has said something about a request.
 func (r *Request) reached(now wire.Time) {
-	r.progress().stall.lasts = false
+	r.progress.stall.lasts = false
 	r.missedSince = 0
 	r.Group.servedAt = now
 }
@@ -50,7 +50,7 @@ func (r *Request) reached(now wire.Time) {
 // Stalls reports whether the group of a request stalls. It also returns when the answer would have
 // come if the group had served the request at the start of the stall.
 func (s *Sender) Stalls(r *Request) (usual wire.Time, stalls bool) {
-	stall := &r.progress().stall
+	stall := &r.progress.stall
 	return max(stall.since, r.begun).Add(s.takes(r)), stall.lasts
 }
 
@@ -62,7 +62,7 @@ func (s *Sender) Unheard(r *Request) (usual wire.Time, unheard bool) {
 
 // takes returns the usual time for the answer to a request.
 func (s *Sender) takes(r *Request) wire.Duration {
-	latency := max(s.expected(r), s.usual(&r.progress().latency)) // a held one may have no sample yet
+	latency := max(s.expected(r), s.usual(&r.progress.latency)) // a held one may have no sample yet
 	return latency + r.Wait + r.carryTime()
 }
 

@@ -13,7 +13,7 @@ func (s *Sender) Tell(r *Request, kind wire.Kind, body []byte) {
 // replicas. The time of the next retransmission stays.
 func (s *Sender) Copy(r *Request) {
 	r.outstanding++
-	s.TellLeader(r.Group, r.Kind, r.Body)
+	s.TellLeader(r.Group, r.Kind, r.nextBody())
 }
 
 // TellLeader sends a message once, to the leader of a group. One that is suspected gets it, too,
