@@ -18,5 +18,8 @@ func TestHandOverMutants(t *testing.T) {
 	for _, name := range []string{"loop-interrupts-caller", "caller-never-eager"} {
 		mutant.Catch(t, name, "a scenario of client", func() string { return wakesTheLoop(t) })
 	}
+	for _, name := range []string{"answers-poll-ready", "turns-poll-timers", "only-call-is-shared"} {
+		mutant.Catch(t, name, "a scenario of client", func() string { return pollsTooOften(t) })
+	}
 	mutant.Catch(t, "turn-counts-from-grant", "a scenario of client", func() string { return wrongTurnLength(t) })
 }

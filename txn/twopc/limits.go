@@ -23,15 +23,12 @@ func DeletesOnly(w *txn.Work) bool {
 	if len(w.Writes) == 0 || len(w.Ranges) > 0 || len(w.Writes)+len(w.Reads) > maxDeletes {
 		return false
 	}
-	var size txn.Size
-	size.Add(w)
-	if size.KeyBytes > maxDeleteKeyBytes {
-		return false
-	}
 	for i := range w.Writes {
 		if !w.Writes[i].Delete || len(w.Writes[i].Value) > 0 {
 			return false
 		}
 	}
-	return true
+	var size txn.Size
+	size.Add(w)
+	return size.KeyBytes <= maxDeleteKeyBytes
 }

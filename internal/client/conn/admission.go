@@ -221,6 +221,9 @@ func (a *admission) startWaiting(now wire.Time, start func(wire.Time, *Call)) (m
 
 // endTurn reports whether large calls may wait only for the next turn. Another lane is first then.
 func (a *admission) endTurn() (more bool) {
+	if a.spent == 0 {
+		return false
+	}
 	more = a.spent >= turnCost && a.waiting > 0
 	if more {
 		first := a.crowded[0]

@@ -62,6 +62,7 @@ type Call struct {
 	stage      stage
 	cancelled  bool  // its caller has left, so it is not sent again
 	retried    bool  // an outage has ended an earlier attempt
+	only       bool  // it has found the client idle, so it has nothing to share
 	prev, next *Call // in the list of its stage
 
 	demand

@@ -30,11 +30,11 @@ func (c *Conn) tryDirect(k *Call) bool {
 	c.batcher = batcher{}
 	c.single.Add(1)
 	c.pace.called(now)
+	k.only = true
 	c.begin(now, k)
 	c.coord.Tick(now)
 	c.flush(now)
-	due, ok := c.coord.NextDeadline()
-	if (ok && due < c.sleepsUntil || len(c.doubts.calls) > 0) && !c.parked.Load() {
+	if !c.parked.Load() && (c.nextDeadline() < c.sleepsUntil || len(c.doubts.calls) > 0) {
 		c.socket.Wake()
 	}
 	return true
@@ -58,22 +58,20 @@ func (c *Conn) receiveDirect(ctx context.Context, k *Call) bool {
 		if err != nil {
 			return false
 		}
-		sleep, _ = c.turn(c.in[:n])
+		next := c.turn(c.in[:n])
 		if len(k.completed) > 0 {
-			return !c.dueEarly()
+			return !next.early
 		}
+		sleep = next.sleep
 		if n == 0 || c.single.Load() == 0 || ctx.Err() != nil {
 			return false
 		}
 	}
 }
 
-// dueEarly reports whether something is due before the loop ends its sleep.
-func (c *Conn) dueEarly() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	due, ok := c.coord.NextDeadline()
-	return ok && due < c.sleepsUntil || c.coord.AwaitsVotes() && c.sleepsUntil > c.pace.votesDue() || c.turnDue
+// dueEarly reports whether a deadline, or anything else, is due before the loop ends its sleep.
+func (c *Conn) dueEarly(due wire.Time) bool {
+	return due < c.sleepsUntil || c.coord.AwaitsVotes() && c.sleepsUntil > c.pace.votesDue() || c.turnDue
 }
 
 // park leaves the receiving to the callers, if there is only one call at a time. It returns true
@@ -114,7 +112,7 @@ func (c *Conn) parkTime(already bool) time.Duration {
 		return 0
 	}
 	// The callers' last turn may be long ago, and a reminder must not wait for two sleeps.
-	longest := min(c.sleepTime(now, false), time.Duration(c.needs.remindAt.Sub(now))+c.idle)
+	longest := min(c.sleepTime(now, c.nextDeadline(), false), time.Duration(c.needs.remindAt.Sub(now))+c.idle)
 	switch {
 	case !c.coord.AwaitsVotes():
 	case calling:

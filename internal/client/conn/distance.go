@@ -72,6 +72,9 @@ func (all basePorts) distances(t *topology.Topology) []memberDistances {
 func (members memberDistances) nearerThan(to wire.ReplicaID) (nearer fitness.Set) {
 	trip := members[to].least
 	bound := trip - max(leastGain, trip/gainShare)
+	if bound <= 0 {
+		return 0
+	}
 	for r, d := range members {
 		if d.least != 0 && d.least < bound {
 			nearer |= 1 << r

@@ -48,7 +48,7 @@ func (c *Conn) submit(ctx context.Context, k *Call) error {
 	if ctx.Err() != nil {
 		return ErrUnsent
 	}
-	k.stage, k.cancelled, k.retried = queued, false, false
+	k.stage, k.cancelled, k.retried, k.only = queued, false, false, false
 	k.measure(ctx, c.Layout())
 	if c.tryDirect(k) {
 		c.awaitDirect(ctx, k)

@@ -34,6 +34,9 @@ func (c *Conn) Confirmed(ctx context.Context, d short.Doubt) bool {
 	return c.Do(ctx, k) == nil && k.Done.Result == coordinator.ResultValues
 }
 
+// any reports whether an answer or a call waits for followers.
+func (d *doubts) any() bool { return d.Len() > 0 || len(d.calls) > 0 }
+
 // settle returns the completions of the calls that have their verdict.
 func (d *doubts) settle(now wire.Time) (done []coordinator.Completion) {
 	d.Settle(now)

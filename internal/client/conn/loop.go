@@ -41,10 +41,11 @@ func (c *Conn) run() {
 		if err != nil { // the socket is closed or broken
 			break
 		}
-		var over bool
-		if sleep, over = c.turn(c.in[:n]); over {
+		next := c.turn(c.in[:n])
+		if next.over {
 			break
 		}
+		sleep = next.sleep
 		if c.park() {
 			sleep = 0
 		}
@@ -60,9 +61,15 @@ func (c *Conn) wake() {
 	}
 }
 
-// turn makes one turn. It returns for how long the loop may sleep, and whether this was the last
-// turn.
-func (c *Conn) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
+// nextTurn says when the next turn is due, if nothing arrives.
+type nextTurn struct {
+	sleep time.Duration
+	early bool // it is due before the parked loop looks
+	over  bool // there is none
+}
+
+// turn makes one turn. Each of its parts runs only if an event or a deadline asks for it.
+func (c *Conn) turn(in []transport.Datagram) nextTurn {
 	c.turning.Lock()
 	defer c.turning.Unlock()
 	now := c.Now()
@@ -77,16 +84,11 @@ func (c *Conn) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// While calls wait for admission, most new ones would only queue behind them.
-	if c.admission.waiting == 0 && c.queue.len() > 0 {
-		c.unlocked(func() {
-			if c.batcher.wait(c.env, &c.queue) {
-				now = c.Now()
-			}
-		})
-	}
 	c.turnDue = false
-	c.takeQueue(now)
+	if c.queue.len() > 0 {
+		now = c.awaitCallers(now)
+		c.takeQueue(now)
+	}
 	c.remindOfReaders(now)
 	c.coord.Tick(now)
 	if now >= c.probe.lookAt {
@@ -94,32 +96,64 @@ func (c *Conn) turn(in []transport.Datagram) (sleep time.Duration, over bool) {
 		c.poll(now)
 		c.fitPackets()
 	}
-	c.flush(now)
-	if c.end.Load() != nil {
-		return 0, true
+	// An idle client takes empty Readies, too. They free the memory of the last calls.
+	if len(in) == 0 || c.needsFlush() {
+		c.flush(now)
 	}
-	if c.closing.Load() {
-		if c.closeDeadline.IsZero() {
-			c.closeDeadline = c.env.Now().Add(c.closeWait)
-			c.cancelWatches(now)
-		}
-		if !c.env.Now().Before(c.closeDeadline) {
-			c.endSessions() // of the shards that have finished their part
-			return 0, true
-		}
-		if c.finished() {
-			return 0, true
-		}
+	if c.end.Load() != nil || c.closing.Load() && c.continueClose(now) {
+		return nextTurn{over: true}
 	}
-	sleep = c.sleepTime(now, len(in) > 0)
+	due := c.nextDeadline()
+	sleep := c.sleepTime(now, due, len(in) > 0)
 	if !c.parked.Load() {
 		c.sleepsUntil = now.Add(wire.Duration(sleep))
 	}
-	return sleep, false
+	return nextTurn{sleep: sleep, early: c.dueEarly(due)}
+}
+
+// awaitCallers lets further calls join the queued ones, and returns the time afterwards. While
+// calls wait for admission, most new ones would only queue behind them.
+func (c *Conn) awaitCallers(now wire.Time) wire.Time {
+	if c.admission.waiting == 0 {
+		c.unlocked(func() {
+			if c.batcher.wait(c.env, &c.queue) {
+				now = c.Now()
+			}
+		})
+	}
+	return now
+}
+
+// continueClose makes the next step of Close, and reports whether it was the last.
+func (c *Conn) continueClose(now wire.Time) bool {
+	if c.closeDeadline.IsZero() {
+		c.closeDeadline = c.env.Now().Add(c.closeWait)
+		c.cancelWatches(now)
+	}
+	if !c.env.Now().Before(c.closeDeadline) {
+		c.endSessions() // of the shards that have finished their part
+		return true
+	}
+	return c.finished()
+}
+
+// nextDeadline returns the earliest deadline of the calls and their requests.
+func (c *Conn) nextDeadline() wire.Time {
+	due, ok := c.coord.NextDeadline()
+	if !ok {
+		due = wire.Time(never)
+	}
+	if c.admission.waiting > 0 {
+		due = min(due, c.admission.reviewAt)
+	}
+	if len(c.doubts.calls) > 0 {
+		due = min(due, c.doubts.NextDeadline())
+	}
+	return due
 }
 
 // sleepTime returns for how long nothing is due.
-func (c *Conn) sleepTime(now wire.Time, received bool) time.Duration {
+func (c *Conn) sleepTime(now, due wire.Time, received bool) time.Duration {
 	if c.queue.len() > 0 || c.turnDue {
 		return 0
 	}
@@ -130,16 +164,7 @@ func (c *Conn) sleepTime(now wire.Time, received bool) time.Duration {
 	if c.closing.Load() {
 		longest = min(longest, c.closeWait/16+time.Millisecond)
 	}
-	if due, ok := c.coord.NextDeadline(); ok {
-		longest = min(longest, time.Duration(due.Sub(now)))
-	}
-	if c.admission.waiting > 0 {
-		longest = min(longest, time.Duration(c.admission.reviewAt.Sub(now)))
-	}
-	if len(c.doubts.calls) > 0 {
-		longest = min(longest, time.Duration(c.doubts.NextDeadline().Sub(now)))
-	}
-	return max(0, longest)
+	return max(0, min(longest, time.Duration(due.Sub(now))))
 }
 
 // receive passes a frame to the coordinator if it comes from this cluster. Its sender may have a
@@ -158,9 +183,17 @@ func (c *Conn) receive(now wire.Time, f *wire.Frame) {
 	c.coord.Step(now, from, f.Kind, f.Body)
 }
 
+// needsFlush reports whether flush has anything to do. Many answers change nothing that shows, such
+// as the first one of a quorum.
+func (c *Conn) needsFlush() bool {
+	return c.coord.HasReady() || c.answered.len > 0 || c.admission.waiting > 0 || c.doubts.any()
+}
+
 // flush sends the coordinator's requests and completes calls. Waiting calls take their places.
 func (c *Conn) flush(now wire.Time) {
-	c.complete(now, c.doubts.settle(now))
+	if c.doubts.any() {
+		c.complete(now, c.doubts.settle(now))
+	}
 	completed := c.carryOut(now)
 	if c.admission.waiting > 0 {
 		now = c.Now()

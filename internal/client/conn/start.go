@@ -55,6 +55,22 @@ func (c *Conn) classOf(k *Call) coordinator.Class {
 	return c.coord.ClassOf(&k.Work, k.Scanned)
 }
 
+// sharable are the operations that can share requests.
+type sharable interface {
+	Read(now wire.Time, token uint64, keys [][]byte, linearizable bool)
+	ReadForUpdate(now wire.Time, token uint64, keys [][]byte, age wire.Duration)
+	Commit(now wire.Time, token uint64, work txn.Work)
+}
+
+// coordinatorOf returns the coordinator that lets a call wait for others of its turn, or the one
+// below, which sends it at once.
+func (c *Conn) coordinatorOf(k *Call) sharable {
+	if k.only || k.How.Alone && !k.How.ForUpdate {
+		return c.coord.Coordinator
+	}
+	return c.coord
+}
+
 // start passes an admitted call to the coordinator.
 func (c *Conn) start(now wire.Time, k *Call) {
 	if k.Layout = cmp.Or(k.Layout, c.coord.Layout()); k.Layout != c.coord.Layout() {
@@ -70,11 +86,9 @@ func (c *Conn) start(now wire.Time, k *Call) {
 		} else if how.Turn != 0 {
 			c.coord.ReadInTurn(now, k.token, k.Keys, how.Turn)
 		} else if how.ForUpdate {
-			c.coord.ReadForUpdate(now, k.token, k.Keys, how.Age)
-		} else if how.Alone {
-			c.coord.Coordinator.Read(now, k.token, k.Keys, how.Linearizable)
+			c.coordinatorOf(k).ReadForUpdate(now, k.token, k.Keys, how.Age)
 		} else {
-			c.coord.Read(now, k.token, k.Keys, how.Linearizable)
+			c.coordinatorOf(k).Read(now, k.token, k.Keys, how.Linearizable)
 		}
 	case Scan:
 		c.coord.Scan(now, k.token, k.Pages)
@@ -89,7 +103,7 @@ func (c *Conn) start(now wire.Time, k *Call) {
 		case len(k.Scanned) > 0:
 			c.coord.CommitScanned(now, k.token, k.Work, k.Scanned)
 		default:
-			c.coord.Commit(now, k.token, k.Work)
+			c.coordinatorOf(k).Commit(now, k.token, k.Work)
 		}
 	case Watch:
 		c.coord.Watch(now, k.token, k.Round)
@@ -187,7 +201,7 @@ func (c *Conn) retry(now wire.Time, k *Call, done *coordinator.Completion) {
 		c.deliver(k, done)
 		return
 	}
-	k.retried = true
+	k.retried, k.only = true, false
 	k.findShards(k.Layout) // slots may have moved before it was started
 	c.begin(now, k)
 	c.turnDue = true

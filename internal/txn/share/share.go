@@ -44,6 +44,8 @@ type Stats struct {
 	Resent uint64
 	// Left counts the callers that have left a merged transaction after it was sent.
 	Left uint64
+	// Ticks counts the calls of [Coordinator.Tick] that had calls to look after.
+	Ticks uint64
 }
 
 // Coordinator is a [coordinator.Coordinator] whose reads and commits share requests. They begin in
@@ -299,15 +301,32 @@ func (c *Coordinator) NoRoom(now wire.Time, class coordinator.Class, groups []wi
 // must follow the messages and calls of each turn.
 func (c *Coordinator) Tick(now wire.Time) {
 	c.now = now
+	if c.hasCalls() {
+		c.sendCalls(now)
+	}
+	c.due = false
+	c.Coordinator.Tick(now)
+}
+
+// hasCalls reports whether there is a call, or an operation whose callers have left.
+func (c *Coordinator) hasCalls() bool {
+	return c.calls.Len() > 0 || len(c.batches) > 0 || len(c.counters) > 0
+}
+
+// sendCalls sends the calls that may go now.
+func (c *Coordinator) sendCalls(now wire.Time) {
+	c.stats.Ticks++
 	c.load.advance(now)
 	c.separateOverdue(now)
 	c.callers() // it counts those in the queues
-	c.sendReads(now)
-	c.sendCommits(now)
+	if len(c.reads) > 0 {
+		c.sendReads(now)
+	}
+	if len(c.commits) > 0 {
+		c.sendCommits(now)
+	}
 	c.sendLone(now)
 	c.sendCounters(now)
-	c.due = false
-	c.Coordinator.Tick(now)
 }
 
 // NextDeadline returns when [Coordinator.Tick] must be called next, and false if nothing is due.
@@ -371,6 +390,9 @@ func (c *Coordinator) complete(k *call, done *coordinator.Completion) {
 	c.out.calls = append(c.out.calls, k)
 }
 
+// HasReady reports whether [Coordinator.Ready] would return anything.
+func (c *Coordinator) HasReady() bool { return len(c.out.done) > 0 || c.Coordinator.HasReady() }
+
 // Ready returns what must be sent and which operations are complete, as
 // [coordinator.Coordinator.Ready] does. A Tick may be due afterwards.
 func (c *Coordinator) Ready() coordinator.Ready {
@@ -387,6 +409,9 @@ func (c *Coordinator) Completions() []coordinator.Completion {
 
 // distributeAll takes the completions of operations, and returns those of calls.
 func (c *Coordinator) distributeAll(done []coordinator.Completion) []coordinator.Completion {
+	if !c.hasCalls() && len(c.out.done) == 0 && len(c.last.done) == 0 {
+		return done // all have passed through
+	}
 	for i := range done {
 		c.distribute(&done[i])
 	}

@@ -64,6 +64,9 @@ func (all *Doubts) Add(g wire.GroupID, fs *Followers, question uint64, m *Member
 	return Doubt{u.number, u.number, 1 << u.bit}
 }
 
+// Len returns the number of answers that are open.
+func (all *Doubts) Len() int { return len(all.open) }
+
 // Settle removes the answers that are confirmed, or late.
 func (all *Doubts) Settle(now wire.Time) {
 	all.open = slices.DeleteFunc(all.open, func(u unconfirmed) bool {

@@ -189,12 +189,12 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 		c.ready.Done[len(c.ready.Done)-1].Outage = true
 		return
 	}
-	if c.tooFarAhead(t) {
+	if t.tooFarAhead(c) {
 		c.setAside(now, stuckAfter, t.needs)
-	}
-	if c.tooFarAhead(t) {
-		c.abandon(t, ResultOverloaded, c.Obstacle())
-		return
+		if t.tooFarAhead(c) {
+			c.abandon(t, ResultOverloaded, c.Obstacle())
+			return
+		}
 	}
 	t.seq = c.nextSeq
 	c.nextSeq++
@@ -247,7 +247,7 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 
 // tooFarAhead reports whether too many transactions are above the low-water mark, of this client or
 // at one of the participants.
-func (c *Coordinator) tooFarAhead(t *transaction) bool {
+func (t *transaction) tooFarAhead(c *Coordinator) bool {
 	limit := c.limitFor(t.deletesOnly)
 	return c.nextSeq-c.lowWaterMark() >= uint64(limit.span) ||
 		slices.ContainsFunc(t.participants, func(p participant) bool { return p.group.records >= limit.records })

@@ -127,7 +127,6 @@ type Coordinator struct {
 	hot      hotKeys
 	ways     ways
 	ticks    ticks
-	readies  uint64 // counts the calls of Ready
 
 	outcomes outcomes
 	stats    Stats
@@ -233,9 +232,15 @@ func (c *Coordinator) Saw(now wire.Time, g wire.GroupID, view wire.View) { c.sen
 // for replicas that no longer exist may still be in the next [Ready]. The owner drops them.
 func (c *Coordinator) Relocate(now wire.Time, g wire.GroupID) { c.sender.Relocate(now, g) }
 
-// Tick sends delayed Commits, and retransmits overdue requests. It has no effect before
-// [Coordinator.NextDeadline].
+// Tick sends delayed Commits, and retransmits overdue requests. Before [Coordinator.NextDeadline]
+// it only answers for shards that are removed.
 func (c *Coordinator) Tick(now wire.Time) {
+	if len(c.moves.removed) > 0 {
+		c.answerForRemoved(now)
+	} else if due, ok := c.NextDeadline(); !ok || now < due {
+		return
+	}
+	c.stats.Ticks++
 	c.tickMoves(now)
 	c.sendDue(now)
 	c.remind(now)
@@ -262,6 +267,11 @@ func (c *Coordinator) NextDeadline() (wire.Time, bool) {
 	return due, ok
 }
 
+// HasReady reports whether [Coordinator.Ready] would return anything.
+func (c *Coordinator) HasReady() bool {
+	return len(c.ready.Send) > 0 || len(c.ready.Done) > 0 || c.moves.ask || c.sender.WantsDirectory()
+}
+
 // Ready returns what must be sent and which operations are complete. The lists, the bodies and
 // [Completion.Values] are valid until the next call and must not be changed. The values themselves
 // belong to the caller.
@@ -275,7 +285,7 @@ func (c *Coordinator) Ready() Ready {
 	clear(c.last.Send)
 	c.ready = Ready{Send: c.last.Send[:0], Done: c.last.Done[:0]}
 	c.last = r
-	c.readies++
+	c.stats.Readies++
 	c.pool.requests.age()
 	return r
 }

@@ -57,6 +57,9 @@ func (t *transaction) chooseLast(c *Coordinator) {
 // commitsInPipeline returns the participant at which a new transaction can announce its writes, or
 // nil. From then on the leader bounds the time of its turn.
 func (all *turns) commitsInPipeline(t *transaction) *participant {
+	if t.rank == 0 {
+		return nil
+	}
 	i, found := all.search(t.rank)
 	if !found || !all.open[i].pipelined || len(all.open[i].groups) == 0 {
 		return nil

@@ -192,9 +192,6 @@ func (c *Coordinator) resume() {
 
 func (c *Coordinator) tickMoves(now wire.Time) {
 	m := &c.moves
-	if len(m.removed) > 0 {
-		c.answerForRemoved(now)
-	}
 	if m.resumeAt == 0 {
 		return
 	}

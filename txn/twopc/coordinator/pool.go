@@ -62,12 +62,16 @@ func (o *requests) put(x *request) {
 
 // age must be called by each call of Ready.
 func (o *requests) age() {
+	if len(o.older) == 0 {
+		o.older, o.recent = o.recent, o.older
+		return
+	}
 	for _, req := range o.older {
 		if cap(req.Body) > maxPooledBody {
 			wire.PutBuffer(req.Body)
 			req.Body = nil
 		}
-		if cap(req.short.first)+cap(req.short.answer) > maxPooledBody {
+		if cap(req.short.answer) > maxPooledBody {
 			req.short = shortRead{}
 		}
 	}
@@ -83,7 +87,7 @@ func (p *pool) getRequest() *request {
 	if body == nil {
 		body = make([]byte, 0, newBody)
 	}
-	*req = request{Request: route.Request{Body: body}, slots: slots, short: shortRead{first: req.short.first[:0], answer: req.short.answer[:0]}}
+	*req = request{Request: route.Request{Body: body}, slots: slots, short: shortRead{answer: req.short.answer[:0]}}
 	return req
 }
 

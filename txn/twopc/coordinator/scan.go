@@ -39,12 +39,12 @@ func (c *Coordinator) Scan(now wire.Time, token uint64, pages []Page) {
 		body := pages[i].ScanRequest
 		body.Nonce, body.Ownership, body.Asks = req.nonce, req.version, false
 		body.Small = c.cfg.countsAsSmall(token)
-		req.Body = txn.ScanRequestBody.Append(req.Body, &body)
 		if body.Time != 0 || body.Copy {
 			rd.span = short.Span{}
-		} else if body.Asks = c.asks(now, req, body.Linearizable); body.Asks {
-			req.short.first = txn.ScanRequestBody.Append(req.short.first, &body)
+		} else {
+			body.Asks = c.asks(now, req, body.Linearizable, len(body.Start)+len(body.End))
 		}
+		req.Body = txn.ScanRequestBody.Append(req.Body, &body)
 		rd.consistent = rd.consistent && body.Linearizable // callers rely on it only for a first read
 		req.slots = append(req.slots, i)
 	}
