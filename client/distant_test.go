@@ -53,6 +53,8 @@ type sites struct {
 	disks []time.Duration
 	// levels has the shards that stay below the newest feature level.
 	levels map[wire.GroupID]wire.Level
+	// transactionTimeout is that of the leaders; 0 is the default.
+	transactionTimeout time.Duration
 }
 
 const clientHost = 255
@@ -111,7 +113,7 @@ func (d *distant) start(addrs [][]wire.Addr, g wire.GroupID, self wire.ReplicaID
 	}, promise, clock())
 	d.must(err)
 	engine := multipaxos.New(core, participant.Config{Group: g, Map: d.topology.Map},
-		leader.Config{Replicas: func(wire.GroupID) int { return n }, Early: func() bool { return true }})
+		leader.Config{Replicas: func(wire.GroupID) int { return n }, Early: func() bool { return true }, RecoverAfter: wire.Duration(d.transactionTimeout)})
 	var journal replica.Journal = &promptJournal{wake: conn.Wake}
 	if d.disks != nil {
 		journal = &syncJournal{promptJournal: promptJournal{wake: conn.Wake}, takes: d.disks[hostOf(conn.Local())]}

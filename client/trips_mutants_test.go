@@ -21,5 +21,6 @@ func TestHandOverMutants(t *testing.T) {
 	for _, name := range []string{"answers-poll-ready", "turns-poll-timers", "only-call-is-shared"} {
 		mutant.Catch(t, name, "a scenario of client", func() string { return pollsTooOften(t) })
 	}
+	mutant.Catch(t, "turn-ends-before-renewal", "a scenario of client", func() string { return starves(t, 60*time.Millisecond, 1) })
 	mutant.Catch(t, "turn-counts-from-grant", "a scenario of client", func() string { return wrongTurnLength(t) })
 }

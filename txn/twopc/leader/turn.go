@@ -14,6 +14,12 @@ import (
 
 var queued = txn.Refusal{Reason: txn.ReasonQueued}
 
+// turnSilence returns after how long the turn of a silent client ends, given that time for its
+// transactions. It includes the same allowance for busy machines.
+func (cfg *Config) turnSilence(ofTransactions wire.Duration) wire.Duration {
+	return ofTransactions + max(0, turn.LeastSilence-cfg.RecoverAfter)
+}
+
 // readWithPurpose takes a read that is about a turn, a wait or old versions.
 func (l *Leader) readWithPurpose(r *read, m *txn.ReadRequest) {
 	p := l.order.Turn(m.Turn, r.from.Ticket.Credential)

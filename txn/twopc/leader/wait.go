@@ -74,7 +74,7 @@ func (l *Leader) wake() {
 
 // Tick ends waits whose time is over, and does what is due without a request.
 func (l *Leader) Tick(now wire.Time) {
-	l.now, l.order.Silence = now, l.recovery.Silence()
+	l.now, l.order.Silence = now, l.cfg.turnSilence(l.recovery.Silence())
 	l.answerPostponed()
 	l.endWaits(now)
 	if l.role == rollingBack {
