@@ -2,10 +2,27 @@ package client_test
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/anodekv/anode/paxos/transport"
 )
+
+// idleCounter counts the turns of a client that begin without a datagram.
+type idleCounter struct {
+	transport.Conn
+	turns atomic.Uint64
+}
+
+func (c *idleCounter) Recv(into []transport.Datagram, wait time.Duration) (int, error) {
+	n, err := c.Conn.Recv(into, wait)
+	if n == 0 {
+		c.turns.Add(1)
+	}
+	return n, err
+}
 
 // pollsTooOften counts how often a single caller makes the coordinators look for work. A call needs
 // one Ready for its requests and one for its result, however many answers it gets. Nothing is due
@@ -13,11 +30,12 @@ import (
 func pollsTooOften(t *testing.T) (wrong string) {
 	for _, shards := range []int{1, 4} {
 		synctest.Test(t, func(t *testing.T) {
-			const calls, spare = 200, 20 // a few turns belong to no call
+			const calls, spare = 200, 10
 			// The answers of a quorum arrive one by one.
 			trips := func(a, b int) time.Duration { return time.Duration(100+20*min(a, b)) * time.Microsecond }
 			d := newDistantAt(t, shards, 3, 100*time.Microsecond, sites{between: trips})
-			db, ctx := d.open(), t.Context()
+			idle := &idleCounter{Conn: d.listenAsClient()}
+			db, ctx := d.openOn(idle), t.Context()
 			for _, c := range []struct {
 				name string
 				call func(key string) error
@@ -25,6 +43,7 @@ func pollsTooOften(t *testing.T) (wrong string) {
 				{"put", func(key string) error { return db.Put(ctx, key, nil) }},
 				{"get", func(key string) error { return second(db.Get(ctx, key)) }},
 			} {
+				idle.turns.Store(0)
 				before := db.Controls().Conn.Stats()
 				for i := range calls {
 					d.must(c.call(fmt.Sprint("key", i)))
@@ -32,7 +51,7 @@ func pollsTooOften(t *testing.T) (wrong string) {
 				after := db.Controls().Conn.Stats()
 				readies := after.Coordinator.Readies - before.Coordinator.Readies
 				ticks := after.Coordinator.Ticks - before.Coordinator.Ticks + after.Shared.Ticks - before.Shared.Ticks
-				if readies > 2*calls+spare || ticks > spare {
+				if readies > 2*calls+idle.turns.Load()+spare || ticks > spare {
 					wrong = fmt.Sprintf("%d calls of %s at %d shards need %d Readies and %d Ticks", calls, c.name, shards, readies, ticks)
 				}
 			}

@@ -76,7 +76,7 @@ func (c *Conn) dueEarly(due wire.Time) bool {
 
 // park leaves the receiving to the callers, if there is only one call at a time. It returns true
 // when the loop must receive again: after a signal, or when something is due.
-func (c *Conn) park() bool {
+func (c *Conn) park(received bool) bool {
 	if c.single.Load() < parkAfter {
 		return false
 	}
@@ -84,7 +84,7 @@ func (c *Conn) park() bool {
 	// or its goroutine sees that the loop is parked.
 	c.parked.Store(true)
 	defer c.parked.Store(false)
-	longest := c.parkTime(false)
+	longest := c.parkTime(false, received)
 	if longest == 0 {
 		return false
 	}
@@ -94,7 +94,7 @@ func (c *Conn) park() bool {
 		if c.env.Wait(context.Background(), c.resume, longest) || c.single.Load() == calls {
 			break
 		}
-		longest = c.parkTime(true) // callers have made the turns meanwhile
+		longest = c.parkTime(true, true) // callers have made the turns meanwhile
 	}
 	env.Await(c.env, c.receiver)
 	return true
@@ -103,7 +103,7 @@ func (c *Conn) park() bool {
 // parkTime returns for how long the loop may be parked, or 0 if it must receive. Keys stay locked
 // until the final votes are received. If the loop is parked already, a call that is under way has
 // its own receiver, or wakes the loop.
-func (c *Conn) parkTime(already bool) time.Duration {
+func (c *Conn) parkTime(already, received bool) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.Now()
@@ -111,8 +111,11 @@ func (c *Conn) parkTime(already bool) time.Duration {
 	if calling && !already || c.queue.len() > 0 || c.closing.Load() || c.probe.answered != nil || c.follower.listens(now) {
 		return 0
 	}
+	// The deadline of the next request may be earlier than that of an open one.
+	due := c.nextDeadline()
+	active := received && due != wire.Time(never)
 	// The callers' last turn may be long ago, and a reminder must not wait for two sleeps.
-	longest := min(c.sleepTime(now, c.nextDeadline(), false), time.Duration(c.needs.remindAt.Sub(now))+c.idle)
+	longest := min(c.sleepTime(now, due, active), time.Duration(c.needs.remindAt.Sub(now))+c.idle)
 	switch {
 	case !c.coord.AwaitsVotes():
 	case calling:

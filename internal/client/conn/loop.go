@@ -8,16 +8,17 @@ import (
 	"github.com/anodekv/anode/internal/paxos/fitness"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/route"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
 const (
 	// idleSleep is how long the loop sleeps if nothing is due. New calls wake it.
 	idleSleep = time.Second
-	// activeSleep is how long it sleeps after it has received something. It is no longer than the
-	// time after which the coordinator repeats a request. So a goroutine that sends its request
-	// itself rarely has to wake the loop for the deadline.
-	activeSleep = 20 * time.Millisecond
+	// activeSleep is how long it sleeps after something was received. It is the shortest time after
+	// which the coordinator repeats a request. So a goroutine that sends its request itself rarely
+	// has to wake the loop for the deadline.
+	activeSleep = time.Duration(route.DefaultRetry * 3 / 4)
 	// directWait is how long a caller receives its own answer. Most answers need a tenth of it. The
 	// loop takes over after that, because only it notices that the caller's context has ended.
 	directWait = 5 * time.Millisecond
@@ -46,7 +47,7 @@ func (c *Conn) run() {
 			break
 		}
 		sleep = next.sleep
-		if c.park() {
+		if c.park(n > 0) {
 			sleep = 0
 		}
 	}
