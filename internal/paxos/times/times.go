@@ -132,8 +132,10 @@ const (
 	TidyEvery = 4 * wire.Millisecond
 	// ProofEvery is the time between two rounds that prove that the offloads work. After a miss the
 	// next one follows ProofAgain after the answer.
-	ProofEvery, ProofAgain = 200 * wire.Millisecond, 10 * wire.Millisecond
+	ProofEvery = 200 * wire.Millisecond
+	ProofAgain = 10 * wire.Millisecond
 	// The pause between a follower's trials of an offload that has failed doubles from TrialEvery
 	// to TrialMax, because reads wait during a trial.
-	TrialEvery, TrialMax = wire.Second, 30 * wire.Second
+	TrialEvery = wire.Second
+	TrialMax   = 30 * wire.Second
 )
