@@ -160,9 +160,11 @@ fuzz: ## run every fuzz target for FUZZTIME
 	@GO=$(GO) bash .ci/fuzz $(FUZZTIME)
 
 SIM = $(GO) run ./cmd/anode-lab sim --seed $(SEED)
+# The seeds from 9200000 to 9299999 draw the settings of the nodes.
+SIM_SETTINGS = $(GO) run ./cmd/anode-lab sim --seeds $$(( ($(SEEDS) + 39) / 40 ))
 
 .PHONY: sim
-sim: ## run SEEDS seeds of the simulator, SEEDS with power cuts, and fewer with random settings (swarm), lasting faults, data loss, changes of members, access control and moves of slots
+sim: ## run SEEDS seeds of the simulator, SEEDS with power cuts, and fewer with random sizes (swarm), lasting faults, data loss, changes of members, access control, moves of slots and drawn settings
 	$(SIM) --seeds $(SEEDS)
 	$(SIM) --seeds $$(( ($(SEEDS) + 2) / 3 )) --swarm
 	$(SIM) --seeds $(SEEDS) --power
@@ -180,6 +182,10 @@ sim: ## run SEEDS seeds of the simulator, SEEDS with power cuts, and fewer with 
 	$(SIM) --seeds $$(( ($(SEEDS) + 2) / 3 )) --moves --power
 	$(SIM) --seeds $$(( ($(SEEDS) + 2) / 3 )) --moves --loss
 	$(SIM) --seeds $$(( ($(SEEDS) + 29) / 30 )) --moves --swarm --changes --access
+	seed=$$(( 9200000 + $(SEED) % 10000 )); \
+	for mode in "" --swarm --power --lasting --loss --changes --access --moves; do \
+		$(SIM_SETTINGS) --seed $$seed $$mode || exit 1; seed=$$(( seed + 10000 )); \
+	done
 
 .PHONY: torture
 torture: ## inject faults into clusters of real processes and check what clients saw; needs root, ip, nft and mkfs.ext4

@@ -32,6 +32,9 @@ clients are the real SDK. The same seed gives the same run.
 The output lists how often rare situations have occurred. The command fails if one is missing
 although the number of seeds should be sufficient: 300 for most, 10,000 for the rarest.
 
+In all kinds of runs, the seeds from 9200000 to 9299999 also draw the settings of the nodes from the
+ranges that 'anode config check' accepts, often from their ends. They need not reach any situation.
+
 With --swarm, each seed also chooses the size of the cluster and a subset of the faults. With
 --loss, one group loses its data while others hold transactions that it has prepared, and the loss
 is accepted. With --power, any hosts lose power, at once or seconds apart and several times, usually
@@ -152,6 +155,7 @@ type totals struct {
 	flags                              string // that repeat the run
 	verbose                            bool
 	seeds, failures                    int
+	withSettings                       int   // seeds that have drawn settings, which may rule a situation out
 	failed                             int64 // lowest failed seed
 	seconds                            float64
 	messages                           uint64
@@ -197,6 +201,9 @@ func (t *totals) run(first int64, seeds, parallel int, deadline time.Time) {
 
 func (t *totals) add(r *sim.Report, err error) {
 	t.seeds++
+	if r.Plan.Settings.Drawn() {
+		t.withSettings++
+	}
 	t.seconds += float64(r.Simulated) / 1e9
 	t.messages += r.Messages
 	t.committed += r.Committed
@@ -247,7 +254,7 @@ func (t *totals) summary() error {
 // missing returns the situations that should have occurred in so many seeds, and did not.
 func (t *totals) missing() (names []string) {
 	for _, s := range t.expected {
-		if t.seeds >= s.Seeds && t.situations[s.Name] == 0 {
+		if t.seeds-t.withSettings >= s.Seeds && t.situations[s.Name] == 0 {
 			names = append(names, s.Name)
 		}
 	}

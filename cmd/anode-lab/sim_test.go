@@ -67,6 +67,17 @@ func TestWhatIsNeverMetFailsManySeeds(t *testing.T) {
 	}
 }
 
+// Drawn settings can rule a situation out, so such seeds need not meet any.
+func TestSeedsWithSettingsNeedNotMeetAnything(t *testing.T) {
+	totals := newTotals(new(bytes.Buffer), func(seed int64) (sim.Report, error) {
+		return sim.Report{Plan: sim.Plan{Settings: sim.DrawSettings(seed)}}, nil
+	}, []sim.Situation{{Name: "never", Seeds: 3}})
+	totals.run(sim.FirstWithSettings-2, 10, 1, time.Time{})
+	if err := totals.summary(); err != nil {
+		t.Error(err)
+	}
+}
+
 // When the time is over no seed is begun, and those that were played are reported.
 func TestATimeLimitEndsARun(t *testing.T) { synctest.Test(t, testTimeLimit) }
 

@@ -66,11 +66,12 @@ func (c *cluster) expectNonePrepared() {
 	for _, s := range running(c.groups...) {
 		open[s] = s.engine.Participant().Prepared()
 	}
-	c.w.after(settleBound, func() {
+	bound := c.plan.allow(settleBound)
+	c.w.after(bound, func() {
 		for _, s := range running(c.groups...) {
 			for _, id := range s.engine.Participant().Prepared() {
 				if slices.Contains(open[s], id) {
-					c.w.fail("%v: %v is still prepared %d s after the last fault", s, id, settleBound/wire.Second)
+					c.w.fail("%v: %v is still prepared %d s after the last fault", s, id, bound/wire.Second)
 				}
 			}
 		}

@@ -40,7 +40,7 @@ func (p *powerLoss) expectService(before []wire.Epoch) {
 	closed := func() []wire.GroupID {
 		return slices.DeleteFunc(p.c.groupIDs(), func(g wire.GroupID) bool { return p.groupServes(g) || !p.canServe(g) })
 	}
-	if !p.await(aloneWithin, func() bool { return len(closed()) == 0 }) {
+	if !p.await(p.plan().allow(aloneWithin), func() bool { return len(closed()) == 0 }) {
 		var states []string
 		for _, g := range closed() {
 			for _, s := range running(p.c.groups[g]) {

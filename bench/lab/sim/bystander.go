@@ -44,6 +44,7 @@ type bystander struct {
 
 func newBystander(seed int64, t trouble) *bystander {
 	s := newPlanned(seed, false, Cut{}, func(p *Plan) {
+		p.drawSettings(seed, Mode{Lasting: true})
 		p.Hosts, p.Replicas, p.Groups, p.Clients = 3, 3, 2, 1
 		p.Window, p.Batch, p.Keep = 64, 1336, 0
 		p.Journal, p.AwaitSync, p.Large, p.OlderLevel, p.Stubborn = false, false, false, false, false

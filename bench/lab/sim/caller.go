@@ -111,7 +111,7 @@ func (c *caller) awaitMove(ctx context.Context) {
 // patience draws the timeout of a call. Without faults, none may need its timeout.
 func (s *simulation) patience() time.Duration {
 	if s.healed {
-		return time.Duration(2 * healing)
+		return time.Duration(2 * s.healing())
 	}
 	return time.Duration(s.w.between(300*wire.Millisecond, 3*wire.Second))
 }
@@ -157,7 +157,7 @@ func (s *simulation) drawPause() wire.Duration {
 		// fault.
 		pause *= 10
 	}
-	return s.w.between(0, pause+s.lull)
+	return s.w.between(0, pause+s.pauses())
 }
 
 // recorder is the [workloads.Recorder] of a caller.

@@ -63,7 +63,7 @@ func (s *simulation) startCrowd() {
 	var again func()
 	again = func() {
 		s.burst()
-		s.w.after(s.w.between(0, burstPause+4*s.lull), again)
+		s.w.after(s.w.between(0, burstPause+4*s.pauses()), again)
 	}
 	s.w.after(s.w.between(0, burstPause), again)
 }

@@ -25,6 +25,10 @@
 // The seed decides whether a run has journals, the model of the kernel programs, large values, a
 // client with many callers, distant zones, or a rise of the feature level.
 //
+// Some seeds draw the settings, which are the same on all nodes (settings.go). The bounds of
+// liveness grow with the timeouts (bounds.go), and the faults do not: with a long election timeout,
+// only a restart replaces a leader.
+//
 // With changes or moves, each host runs the gossip of the servers, and faults also hit the
 // bootstrap. No second cluster may form, and in the end each name must have one process, with the
 // same facts as all others. These messages are not encoded, and no node runs an earlier version. An

@@ -65,7 +65,7 @@ func (d *driver) restart() {
 	cfg := coordinator.Config{
 		Client: txn.ClientID(salt), Map: s.c.topology.Map, Replicas: d.layout.replicas,
 		Credential: d.ticket.credential, ProposalKeys: d.ticket.proposalKeys,
-		Rand: rand.New(rand.NewPCG(salt, 1)), SessionIdle: s.plan().sessionTimeout() / 4, QueuedTrips: calmTrips,
+		Rand: rand.New(rand.NewPCG(salt, 1)), SessionIdle: s.plan().sessionIdle(), QueuedTrips: calmTrips,
 		Secret: [32]byte(binary.LittleEndian.AppendUint64(make([]byte, 24), salt)), // the simulator does not guess secrets
 	}
 	if d.follows {

@@ -258,7 +258,7 @@ func (s *hosted) expiringKey() string {
 // judgeExpiry waits until all expiring keys are gone, and compares the recorded times.
 func (s *simulation) judgeExpiry() error {
 	for _, h := range slices.Concat(s.c.groups...) {
-		for end := s.w.now.Add(healing); h.expiringKey() != "" && s.w.failed == nil; s.wait(lookEvery) {
+		for end := s.w.now.Add(s.healing()); h.expiringKey() != "" && s.w.failed == nil; s.wait(lookEvery) {
 			if s.w.now > end {
 				s.w.fail("%v: %s still exists", h, h.expiringKey())
 			}

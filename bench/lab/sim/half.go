@@ -145,7 +145,7 @@ func (h *half) heat() {
 			}
 		}, func() { busy-- })
 	}
-	h.await(healing, func() bool { return busy == 0 && h.tillsAreFree() })
+	h.await(h.healing(), func() bool { return busy == 0 && h.tillsAreFree() })
 }
 
 // sellOnce makes the last sale. The mirror then gets a value that follows from it.

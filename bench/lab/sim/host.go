@@ -130,7 +130,7 @@ func (s *hosted) boot() {
 		panic(err)
 	}
 	cfg := replica.Config{
-		Cluster: s.c.clusterID(), Group: s.group, DatagramBytes: 1400,
+		Cluster: s.c.clusterID(), Group: s.group, DatagramBytes: s.c.plan.datagramBytes(),
 		NewEngine: func(p paxos.Promise) (replica.Engine, error) {
 			return s.newEngine(p, nil, multipaxos.NewSaved(s.shardConfig(), s.levels().Known))
 		},
@@ -157,7 +157,7 @@ func (s *hosted) boot() {
 	if s.c.plan.Journal {
 		cfg.Journal = &s.journal
 		if !s.c.plan.AwaitSync {
-			cfg.PinDir, cfg.LossWindow = "pinned", lossWindow
+			cfg.PinDir, cfg.LossWindow = "pinned", s.c.plan.lossWindow()
 		}
 	}
 	s.replica = replica.New(cfg, engine, &s.disk, s.openOffload())
@@ -181,7 +181,7 @@ func (s *hosted) levels() paxos.Levels {
 	if (s.starts > 0 || s.c.plan.upgraded > 0) && !s.staysOld() {
 		known = feature.Newest + 1
 	}
-	return paxos.Levels{Known: known, Allowed: known}
+	return paxos.Levels{Known: known, Allowed: s.c.plan.allowed(known)}
 }
 
 // newEngine starts a new incarnation of the replica from the promise on disk, and from the saved
@@ -204,6 +204,7 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 		Replicas:       func(g wire.GroupID) int { return s.c.topology.Replicas(topology.ID(g)) },
 		Rand:           randv2.New(randv2.NewPCG(s.c.w.rand.Uint64(), 0)),
 		SessionTimeout: s.c.plan.sessionTimeout(),
+		RecoverAfter:   s.c.plan.Settings.TransactionTimeout,
 		Early:          func() bool { return s.c.plan.Early && !s.host.commitsByLog },
 		Retention:      s.c.plan.Retention, GarbageBytes: s.c.plan.Garbage, History: s.c.plan.history(),
 		Users: s.host.users, MoveBytes: s.c.plan.MoveBytes, BatchBytes: s.c.plan.LoadBytes,

@@ -29,7 +29,7 @@ const (
 	savedPinned     = "entries that only the kernel had when the host was killed"
 )
 
-// lossWindow is the loss window of runs with asynchronous journals.
+// lossWindow is the default loss window, by which scripts time their faults.
 const lossWindow = 100 * wire.Millisecond
 
 // journal models the journal of a replica. The records that are not on disk yet are in shared
@@ -172,6 +172,7 @@ func (j *journal) Append(r *paxos.JournalRecords) error {
 	}
 	if len(j.waiting) > 0 && j.size+size > ringBytes {
 		j.s.c.situations[journalFull]++
+		j.hasten()
 		return errFull
 	}
 	j.size += size
@@ -190,7 +191,18 @@ func (j *journal) Append(r *paxos.JournalRecords) error {
 	j.waiting = append(j.waiting, written{kept, j.s.c.w.now})
 	j.appended++
 	j.sync()
+	if r.Enter != nil && r.Enter.Begins == paxos.Replaced {
+		j.hasten()
+	}
 	return nil
+}
+
+// hasten cuts the delay of a long loss window short. A real journal does not wait for it either
+// when its ring fills up, or when it needs a checkpoint.
+func (j *journal) hasten() {
+	if j.s.c.plan.lossWindow() > lossWindow {
+		j.WriteNow()
+	}
 }
 
 // sync writes what waits to the disk, after some time.
@@ -201,7 +213,7 @@ func (j *journal) sync() {
 	j.syncing = true
 	delay := j.s.c.w.between(30*wire.Microsecond, 2*wire.Millisecond)
 	if !j.s.c.plan.AwaitSync {
-		delay += 25 * wire.Millisecond
+		delay += j.s.c.plan.lossWindow() / 4 // as in package server
 	}
 	n := len(j.waiting)
 	j.whenWritten(delay, func() {
@@ -257,7 +269,7 @@ func (j *journal) Positions() (end, saved uint64) {
 
 // Lags implements [replica.Journal].
 func (j *journal) Lags() bool {
-	late := len(j.waiting) > 0 && j.s.c.w.now.Sub(j.waiting[0].at) > lossWindow
+	late := len(j.waiting) > 0 && j.s.c.w.now.Sub(j.waiting[0].at) > j.s.c.plan.lossWindow()
 	lags := late || j.replaced()
 	if lags && !j.lags {
 		j.s.c.situations[diskLags]++

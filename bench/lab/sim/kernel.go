@@ -127,7 +127,7 @@ func (k *kernel) run(s *hosted, d transport.Datagram) model.Verdict {
 		if asked && slot.State.Fenced() {
 			k.c.w.fail("%v: the kernel confirms a view behind its fence", s)
 		}
-		if idle := k.c.w.now.Sub(s.turnedAt); k.c.plan.async() && idle > 2*lossWindow && !asked && wire.KindOf(d.Data) != wire.KindReadIndexProbe {
+		if idle := k.c.w.now.Sub(s.turnedAt); k.c.plan.async() && idle > 2*k.c.plan.lossWindow() && !asked && wire.KindOf(d.Data) != wire.KindReadIndexProbe {
 			k.c.w.fail("%v: the kernel acknowledges, and the replica has not run for %v", s, idle)
 		}
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math/rand"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
@@ -51,6 +52,11 @@ func (p Plan) firstLevel() wire.Level {
 		return feature.Disks - 1
 	}
 	return feature.Newest
+}
+
+// allowed returns the newest feature level that a replica allows, of those that it knows.
+func (p Plan) allowed(known wire.Level) wire.Level {
+	return min(known, cmp.Or(p.Settings.Level, known))
 }
 
 // padding draws by how many bytes to lengthen a value.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math/rand"
 
 	"github.com/anodekv/anode/paxos"
@@ -17,6 +18,9 @@ const (
 // maxRate is the maximum error of a host's clock rate, in thousandths.
 const maxRate = 20
 
+// maxDriftPPM is by how much two such clocks drift apart.
+const maxDriftPPM = (1000+maxRate)*1_000_000/(1000-maxRate) - 1_000_000 + 1
+
 // drawLeases enables leases for every other seed. It uses a random stream of its own, so that it
 // does not change the other runs.
 func (p *Plan) drawLeases(seed int64) {
@@ -29,9 +33,19 @@ func (p *Plan) drawLeases(seed int64) {
 
 func (p *Plan) timing() paxos.Timing {
 	t := paxos.DefaultTiming()
+	t.Heartbeat, t.Election = cmp.Or(p.Settings.Heartbeat, t.Heartbeat), cmp.Or(p.Settings.Election, t.Election)
 	t.Lease = p.Lease
-	t.DriftPPM = (1000+maxRate)*1_000_000/(1000-maxRate) - 1_000_000 + 1
+	t.DriftPPM = cmp.Or(p.Settings.DriftPPM, maxDriftPPM)
 	return t
+}
+
+// rateSpread returns the width of the range of the clocks' rates. With leases, they drift apart by
+// no more than the nodes are told.
+func (p *Plan) rateSpread() float64 {
+	if drift := float64(p.timing().DriftPPM); p.Lease != 0 && drift < maxDriftPPM {
+		return 2 * drift / (2_000_000 + drift)
+	}
+	return 2 * maxRate / 1000.0
 }
 
 // checkReads checks the reads that a replica has confirmed in one turn. While it reads by a lease,

@@ -125,19 +125,19 @@ func (l *ledger) put(c *caller, g wire.GroupID) {
 		})
 		e.close(c.record.attempt, -1)
 	}, func() {
-		w.after(w.between(0, 60*wire.Millisecond+l.s.lull), func() { l.put(c, g) })
+		w.after(w.between(0, 60*wire.Millisecond+l.s.pauses()), func() { l.put(c, g) })
 	})
 }
 
 // noteCut records what a replica is about to lose.
 func (l *ledger) noteCut(s *hosted) {
 	now, j := l.s.w.now, &s.journal
-	since := now
+	since, window := now, l.s.plan().lossWindow()
 	if len(j.waiting) > 0 {
 		since = j.waiting[0].at
 	}
 	m := moment{
-		from: min(now.Add(-lossWindow), since.Add(-slack)), to: min(now, since.Add(lossWindow+slack)), cut: now,
+		from: min(now.Add(-window), since.Add(-slack)), to: min(now, since.Add(window+slack)), cut: now,
 		generation: l.s.c.epochs[s.group].Generation(),
 	}
 	if m.stale = m.from; j.replaced() {

@@ -80,19 +80,19 @@ func (l *loss) lose() error {
 		return l.loseInChange()
 	}
 	l.w.run(wire.Time(lossAfter), func() bool { return false })
-	l.w.run(wire.Time(lossAfter+lossWithin), func() bool { return l.c.away() == 0 && l.prepared() })
+	l.w.run(wire.Time(lossAfter+l.plan().allow(lossWithin)), func() bool { return l.c.away() == 0 && l.prepared() })
 	l.nemesis.over = true
 	if l.prepared() {
 		l.c.situations[lostWhilePrepared]++
 	}
 	l.loseState()
-	if !l.w.run(l.w.now.Add(acceptWithin), l.saidLost) {
+	if !l.w.run(l.w.now.Add(l.plan().allow(acceptWithin)), l.saidLost) {
 		return l.failed("the group does not say that it is lost")
 	}
 	if err := l.accept(); err != nil {
 		return err
 	}
-	if !l.w.run(l.w.now.Add(acceptWithin), l.serves) {
+	if !l.w.run(l.w.now.Add(l.plan().allow(acceptWithin)), l.serves) {
 		return l.failed("the group does not serve again")
 	}
 	return nil
@@ -241,7 +241,7 @@ func (s *hosted) saysLost() bool { return s.engine != nil && s.engine.State().Lo
 // accept accepts the loss at a replica that reports it. The replica refuses until all others have
 // confirmed that they have no state.
 func (l *loss) accept() (err error) {
-	for end := l.w.now.Add(acceptWithin); l.w.now < end && l.w.failed == nil; {
+	for end := l.w.now.Add(l.plan().allow(acceptWithin)); l.w.now < end && l.w.failed == nil; {
 		group := l.c.groups[l.group]
 		if i := slices.IndexFunc(group, (*hosted).saysLost); i >= 0 {
 			s := group[i]

@@ -43,7 +43,7 @@ func (l *loss) loseInChange() error {
 		h.dead = false
 		c.start(h)
 	}
-	l.w.run(l.w.now.Add(healing), func() bool {
+	l.w.run(l.w.now.Add(l.healing()), func() bool {
 		return !slices.ContainsFunc(c.hosts, func(h *host) bool { return h.name != "" && (!h.answers() || c.twinned(h.name) || h.lostAsMember()) })
 	})
 	if l.w.chance(0.3) && len(c.groups[g]) > 0 { // one replica misses the change
@@ -119,7 +119,7 @@ func (l *loss) loseReplicas() {
 // recover does what `anode recover` does, until a majority of the group serves.
 func (l *loss) recover() (err error) {
 	c, g, waited := l.c, l.group, wire.Duration(0)
-	for end := l.w.now.Add(3 * acceptWithin); l.w.now < end && l.w.failed == nil; {
+	for end := l.w.now.Add(3 * l.plan().allow(acceptWithin)); l.w.now < end && l.w.failed == nil; {
 		l.w.after(lossRetry, func() {})
 		l.w.run(l.w.now.Add(lossRetry), func() bool { return false })
 		if l.serves() && !c.majority(g, c.members(g), func(s *hosted) bool { return s.lost }) {

@@ -45,6 +45,7 @@ func (m Mode) newSimulation(seed int64, cut Cut) *simulation {
 }
 
 func (m Mode) plan(seed int64, p *Plan) {
+	p.drawSettings(seed, m)
 	if m.Access {
 		p.drawAccess(seed)
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math/rand"
 	"slices"
 
@@ -113,12 +114,24 @@ func (p Plan) sessionTimeout() wire.Duration {
 	if p.Moves {
 		return sessionBound / 3
 	}
-	return sessionBound
+	return cmp.Or(p.Settings.SessionTimeout, sessionBound)
+}
+
+// sessionIdle returns the idle time after which a client opens a new session. It is 0, the default
+// of clients, if the nodes have a timeout that they accept.
+func (p Plan) sessionIdle() wire.Duration {
+	if p.Settings.SessionTimeout != 0 {
+		return 0
+	}
+	return p.sessionTimeout() / 4
 }
 
 // historyBytes returns the history of the first host. A watch has to outlast a move, and to
 // show large values.
 func (p Plan) historyBytes() int64 {
+	if p.Settings.WatchHistory != 0 {
+		return p.Settings.WatchHistory
+	}
 	if p.longHistory {
 		return 4 << 20
 	}

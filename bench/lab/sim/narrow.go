@@ -30,6 +30,8 @@ type narrowLinks struct {
 	rand       *rand.Rand
 	sizes      map[[2]int]int // by sending and receiving host; drawn at first use
 	situations map[string]int
+	// packetBytes is the setting datagram-bytes of the nodes, or 0.
+	packetBytes int
 }
 
 // drawNarrow gives some runs narrow links.
@@ -40,7 +42,7 @@ func (p *Plan) drawNarrow(seed int64) {
 // narrow makes the links narrow, and lets the ports of replicas probe them.
 func (s *simulation) narrow(seed int64) {
 	l := &narrowLinks{n: s.c.net, rand: rand.New(rand.NewSource(seed ^ 0x6c696e6b)), sizes: map[[2]int]int{}, situations: s.c.situations}
-	s.c.net.narrow = l
+	l.packetBytes, s.c.net.narrow = s.plan().Settings.DatagramBytes, l
 	for _, h := range s.c.hosts {
 		for _, r := range h.hosted {
 			l.equip(r.port, false, r.awake)
@@ -83,8 +85,12 @@ type prober struct {
 
 func (l *narrowLinks) equip(at *port, client bool, awake func() bool) {
 	p, receive := &prober{links: l, port: at, awake: awake, alarmAt: pathmtu.Never}, at.receive
+	most := transport.StreamedAbove(0)
+	if !client && l.packetBytes != 0 {
+		most = min(most, l.packetBytes)
+	}
 	p.paths = pathmtu.New(pathmtu.Config{
-		Local: at.addr, Client: client, Max: transport.StreamedAbove(0), Random: l.rand.Uint64,
+		Local: at.addr, Client: client, Max: most, Random: l.rand.Uint64,
 		Send: func(to wire.Addr, datagram []byte) bool {
 			l.n.send(at, to, clone(datagram))
 			return true

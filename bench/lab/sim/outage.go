@@ -11,7 +11,7 @@ import (
 func (p *powerLoss) outages() {
 	p.startRushes()
 	p.work(busyFor)
-	p.await(healing, p.ledger.hasCommit)
+	p.await(p.healing(), p.ledger.hasCommit)
 	if p.plan().canPlayHalf() && p.w.chance(halfShare) {
 		p.playHalf(audits[p.w.rand.Intn(len(audits))])
 	} else {

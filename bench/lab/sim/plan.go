@@ -63,6 +63,8 @@ type Plan struct {
 	// the sizes of a move and of its batches.
 	Moves                bool
 	MoveBytes, LoadBytes int64
+	// Settings are those that the seed has drawn. Lease, Window, Batch and Replicas follow them.
+	Settings Settings
 }
 
 // Minimum requirements for a run.
@@ -111,7 +113,7 @@ func (p Plan) async() bool { return p.Journal && !p.AwaitSync }
 // history returns how long old versions are kept in any case.
 func (p Plan) history() wire.Duration {
 	if p.async() {
-		return 500 * wire.Millisecond
+		return min(5*p.lossWindow(), 5*wire.Second) // as in package server
 	}
 	return 0
 }
@@ -119,5 +121,6 @@ func (p Plan) history() wire.Duration {
 func (p Plan) limits() paxos.Limits {
 	l := paxos.DefaultLimits()
 	l.Window, l.BatchBytes, l.KeepEntries = p.Window, p.Batch, p.Keep
+	l.BatchCommands = p.Settings.BatchCommands
 	return l
 }

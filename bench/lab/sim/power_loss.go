@@ -101,7 +101,7 @@ func (p *powerLoss) begin() error {
 	for g := range p.c.groups {
 		p.ledger.put(writer.newCaller(firstOfSteady+g), wire.GroupID(g))
 	}
-	if !p.await(healing, p.founded) {
+	if !p.await(p.healing(), p.founded) {
 		return p.failed("the groups do not begin to serve: " + p.unrest())
 	}
 	p.first = slices.Clone(p.c.epochs)
@@ -112,7 +112,7 @@ func (p *powerLoss) begin() error {
 func (p *powerLoss) founded() bool {
 	return !slices.ContainsFunc(slices.Concat(p.c.groups...), func(s *hosted) bool {
 		log := &s.journal.disk
-		return s.engine == nil || s.lost || s.engine.Participant().Level() < p.plan().firstLevel() ||
+		return s.engine == nil || s.lost || s.engine.Participant().Level() < p.plan().allowed(p.plan().firstLevel()) ||
 			!log.begun || log.replaced || log.chosen <= log.view.Epoch().Base()
 	})
 }
@@ -175,13 +175,13 @@ func (p *powerLoss) serves() bool {
 func (p *powerLoss) end() error {
 	p.nemesis.heal()
 	p.c.calmKernels()
-	if !p.await(healing, p.serves) {
+	if !p.await(p.healing(), p.serves) {
 		return p.failed("the groups do not serve again: " + p.unrest())
 	}
 	p.work(busyFor / 2)
 	p.healed, p.stopping = true, true
 	p.c.expectNonePrepared()
-	if !p.await(healing, p.quiet) {
+	if !p.await(p.healing(), p.quiet) {
 		return p.failed("no rest: " + p.unrest())
 	}
 	return inOrder(p.judgeProgress, p.ledger.settle, p.c.contradictions, p.judge, p.judgeGroups)

@@ -82,7 +82,7 @@ func (p *process) revoked() bool {
 // NewCoordinator adapts the settings of the SDK to runs that are short, and have few keys.
 func (p *process) NewCoordinator(cfg share.Config) *share.Coordinator {
 	plan := p.program.s.plan()
-	cfg.SessionIdle = plan.sessionTimeout() / 4
+	cfg.SessionIdle = plan.sessionIdle()
 	cfg.MaxConflicts = plan.maxConflicts()
 	if !p.program.crowded {
 		cfg.QueuedTrips = calmTrips

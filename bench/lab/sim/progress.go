@@ -27,7 +27,7 @@ const (
 // awaitService waits until the client alone can commit at all shards. They may have lost its
 // sessions.
 func (c *caller) awaitService() bool {
-	return c.await(aftermath, func(ctx context.Context) {
+	return c.await(c.s.plan().allow(aftermath), func(ctx context.Context) {
 		for !c.UseAllShards(ctx) {
 			c.pause(100 * wire.Millisecond)
 		}
@@ -39,7 +39,7 @@ func (c *caller) awaitService() bool {
 func (s *simulation) judgeProgress() error {
 	for _, c := range s.clients {
 		if !c.awaitService() {
-			return s.failed(fmt.Sprintf("client %d commits nothing %d s after the faults", c.id, aftermath/wire.Second))
+			return s.failed(fmt.Sprintf("client %d commits nothing %d s after the faults", c.id, s.plan().allow(aftermath)/wire.Second))
 		}
 	}
 	slow := len(workloads.Slow)
@@ -48,7 +48,7 @@ func (s *simulation) judgeProgress() error {
 		c := s.clients[i%len(s.clients)].newCaller(firstOfCalm + i)
 		c.Calm = true
 		c.do(func(ctx context.Context) {
-			c.Timeout = progressBound
+			c.Timeout = time.Duration(s.plan().allow(wire.Duration(progressBound)))
 			for slow > 0 || s.report.Committed < enough {
 				c.pause(s.w.between(0, 5*wire.Millisecond))
 				do(&c.Worker, ctx)
@@ -59,7 +59,7 @@ func (s *simulation) judgeProgress() error {
 			}
 		}, func() {})
 	}
-	if !s.w.run(s.w.now.Add(healing), s.quiet) {
+	if !s.w.run(s.w.now.Add(s.healing()), s.quiet) {
 		return s.failed("no rest after the transactions that must make progress: " + s.unrest())
 	}
 	return nil

@@ -72,9 +72,9 @@ func (s *simulation) goOn() error {
 	for _, c := range s.workers {
 		c.next()
 	}
-	worked := s.w.run(s.w.now.Add(healing), func() bool { return s.report.Committed >= target })
+	worked := s.w.run(s.w.now.Add(s.healing()), func() bool { return s.report.Committed >= target })
 	s.stopping = true
-	if !s.w.run(s.w.now.Add(healing), s.quiet) || !worked {
+	if !s.w.run(s.w.now.Add(s.healing()), s.quiet) || !worked {
 		return s.failed("the cluster does not serve after all faults are repaired: " + s.unrest())
 	}
 	did := offloadWorkOf(s.c.groups)

@@ -135,6 +135,9 @@ func (s *simulation) finish(err error) (Report, error) {
 	if err != nil && s.c.changes != nil {
 		err = fmt.Errorf("%w%s", err, s.c.changes.describe())
 	}
+	if err != nil && s.plan().Settings.Drawn() {
+		err = fmt.Errorf("with %v: %w", s.plan().Settings, err)
+	}
 	if err != nil {
 		return s.report, fmt.Errorf("seed %d: %w", s.report.Seed, err)
 	}
@@ -213,7 +216,7 @@ func (s *simulation) repair() bool {
 	s.c.calmKernels()
 	s.healed, s.stopping = true, true
 	s.c.expectNonePrepared()
-	return s.w.run(s.w.now.Add(healing), s.quiet)
+	return s.w.run(s.w.now.Add(s.healing()), s.quiet)
 }
 
 // failed returns the error for something that has not happened, unless a failure has ended the run.
@@ -224,7 +227,7 @@ func (s *simulation) play() error {
 	// Overlapping faults can keep a cluster without a quorum nearly all the time. A run that still
 	// lacks operations after three times its planned length gets one fault at a time.
 	s.w.after(3*s.plan().Faults, func() { s.nemesis.gap = longestFault })
-	met := s.w.run(wire.Time(30*s.plan().Faults), func() bool {
+	met := s.w.run(wire.Time(s.plan().allow(30*s.plan().Faults)), func() bool {
 		enough := s.report.Operations() >= s.plan().operations() && s.nemesis.total() >= minFaults
 		return s.w.now >= wire.Time(s.plan().Faults) && (enough || s.cut.some())
 	})
@@ -232,7 +235,7 @@ func (s *simulation) play() error {
 		return fmt.Errorf("too few events: %d operations and %d faults in %d s", s.report.Operations(), s.nemesis.total(), s.w.now/wire.Time(wire.Second))
 	}
 	if !s.repair() && s.w.failed == nil {
-		return fmt.Errorf("the cluster has not converged %d s after all faults were repaired: %s", healing/wire.Second, s.unrest())
+		return fmt.Errorf("the cluster has not converged %d s after all faults were repaired: %s", s.healing()/wire.Second, s.unrest())
 	}
 	if s.w.failed != nil {
 		return s.w.failed
@@ -298,7 +301,7 @@ func (s *simulation) readFinal() (final map[string]check.Value, err error) {
 	keys := slices.Concat(c.Keys.Recorded(1)...)
 	var values []check.Value
 	committed := false
-	c.await(healing, func(ctx context.Context) {
+	c.await(s.healing(), func(ctx context.Context) {
 		committed = c.View(ctx, func(ctx context.Context, t workloads.Tx) error {
 			recorded, err := t.Read(ctx, keys...)
 			others, otherErr := t.Peek(ctx, sums...)

@@ -49,7 +49,7 @@ func (s *simulation) startRushes() {
 }
 
 func (r *rushes) planNext() {
-	r.s.w.after(r.s.w.between(0, rushPause+10*r.s.lull), func() {
+	r.s.w.after(r.s.w.between(0, rushPause+10*r.s.pauses()), func() {
 		r.begin()
 		r.planNext()
 	})

@@ -77,7 +77,7 @@ func (h *historian) begin() {
 	h.do(func(ctx context.Context) {
 		for n := 1 + h.Rand.IntN(16); n > 0 && !s.stopping; n-- {
 			h.pause(s.w.between(0, 100*wire.Millisecond))
-			if s.memory.newest != 0 && (s.lull == 0 || h.Chance(0.2)) {
+			if s.memory.newest != 0 && (s.pauses() == 0 || h.Chance(0.2)) {
 				h.Timeout = s.patience() / 4
 				h.drawImpatience()
 				h.Run(ctx, h.recall)

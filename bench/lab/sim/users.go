@@ -115,7 +115,9 @@ func (s *simulation) spreadUsers() {
 	s.w.after(wire.Second, s.spreadUsers)
 }
 
-func (a *admin) later() { a.s.w.after(a.s.w.between(0, 100*wire.Millisecond+a.s.lull/2), a.command) }
+func (a *admin) later() {
+	a.s.w.after(a.s.w.between(0, 100*wire.Millisecond+a.s.pauses()/2), a.command)
+}
 
 // command makes a change and sends it. After the faults it gives all users their full rights.
 func (a *admin) command() {

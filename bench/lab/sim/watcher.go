@@ -254,7 +254,7 @@ func (w *watcher) expectStamp(stamp client.Stamp, changes int) {
 // judge waits until the watcher has all commits of a cluster without faults and writers.
 func (w *watcher) judge() error {
 	world := w.s.w
-	for end := world.now.Add(healing); world.failed == nil; {
+	for end := world.now.Add(w.s.healing()); world.failed == nil; {
 		what := w.lacks()
 		switch {
 		case what == "":
