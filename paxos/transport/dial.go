@@ -7,12 +7,9 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/anodekv/anode/internal/paxos/transport/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
-
-// justOpened is how long after the opening of a connection to ignore a request for one. Such a
-// request was probably sent before.
-const justOpened = 200 * time.Millisecond
 
 var errNoAnswer = errors.New("transport: no answer by UDP")
 
@@ -77,7 +74,7 @@ func (s *streams) handleInvitation(node wire.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.peer(node, false)
-	if p == nil || p.dialing || p.conn != nil && time.Since(p.conn.seenAt) < justOpened {
+	if p == nil || p.dialing || p.conn != nil && time.Since(p.conn.seenAt) < times.JustOpened {
 		return
 	}
 	p.conn, p.dialing, p.dialAt = nil, true, time.Now() // the old connection is still read

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/anodekv/anode/internal/paxos/transport/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -18,8 +19,6 @@ const (
 	// maxWindow bounds a window. The smallest receive buffer that systems grant without privileges
 	// holds it.
 	maxWindow = 64 << 10
-	// assemblyTime is how long to keep an incomplete frame after its last fragment.
-	assemblyTime = 2 * time.Second
 	// maxAssemblies bounds the number of nodes that send fragments at a time.
 	maxAssemblies = wire.MaxReplicas
 )
@@ -137,7 +136,7 @@ func (s *streams) forget(from wire.Addr) {
 // forgetOld drops frames whose senders have given up.
 func (s *streams) forgetOld() {
 	for from, a := range s.fragments.arriving {
-		if time.Since(a.lastAt) > assemblyTime {
+		if time.Since(a.lastAt) > times.Assembly {
 			s.forget(from)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/internal/paxos/transport/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -203,7 +204,7 @@ func TestFragmentsAndDeadNodes(t *testing.T) {
 	if n := bob.streams.assemble(gone, fragmentOf(7, 1<<20, 1000, nil)); n != 1000 {
 		t.Errorf("%d bytes have arrived after nonsense", n)
 	}
-	bob.streams.fragments.arriving[gone].lastAt = time.Now().Add(-2 * assemblyTime)
+	bob.streams.fragments.arriving[gone].lastAt = time.Now().Add(-2 * times.Assembly)
 	if _, err := bob.Recv(make([]Datagram, 1), 0); err != nil {
 		t.Fatal(err)
 	}

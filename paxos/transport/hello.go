@@ -12,6 +12,7 @@ import (
 	"github.com/dchest/siphash"
 
 	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/paxos/transport/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -37,8 +38,6 @@ const (
 	identityBytes = 36
 	addrBytes     = 18 // IPv6, or IPv4 in its mapped form, and the port
 	helloBytes    = wire.HeaderSize + identityBytes
-	// invitationTime is how long an invitation is good.
-	invitationTime = 10 * time.Second
 )
 
 // The View of a hello has a bit for each feature that the opener offers, and that of the welcome
@@ -206,7 +205,7 @@ func (c *tcpConn) hello(kind wire.Kind, who *identity) error {
 	return c.conn.SetDeadline(time.Time{})
 }
 
-// invitation makes an invitation. For invitationTime it proves that its holder receives what is
+// invitation makes an invitation. For [times.Invitation] it proves that its holder receives what is
 // sent to an address. It travels in clear, so it is good for one credential only.
 func (s *streams) invitation(to wire.Addr, id wire.CredentialID) (b identity) {
 	putAddr(b[:], to)
@@ -219,7 +218,7 @@ func (s *streams) invitation(to wire.Addr, id wire.CredentialID) (b identity) {
 func (s *streams) invited(b *identity, id wire.CredentialID) bool {
 	age := time.Since(s.began) - time.Duration(binary.LittleEndian.Uint64(b[addrBytes:]))
 	good := s.code(b, id) == binary.LittleEndian.Uint64(b[addrBytes+8:])
-	return good && age >= 0 && age < invitationTime
+	return good && age >= 0 && age < times.Invitation
 }
 
 func (s *streams) code(b *identity, id wire.CredentialID) uint64 {

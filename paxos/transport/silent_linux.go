@@ -7,16 +7,13 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/paxos/transport/times"
 )
 
 const (
 	// packetOverhead is about what the system adds to the size of each waiting datagram.
 	packetOverhead = 768
-	// heardFor is how long a host counts as alive after a datagram from it, at least. A silent host
-	// gets one small datagram in that time.
-	heardFor = 250 * time.Millisecond
-	// watchFor is how long to note the senders of datagrams after the buffer was filling.
-	watchFor = 10 * time.Second
 	// maxHeard bounds the hosts that are noted in one period.
 	maxHeard = 1 << 16
 )
@@ -63,7 +60,7 @@ func (s *silentHosts) admit(fd int, batch []Datagram) []Datagram {
 	defer s.mu.Unlock()
 	now := time.Now()
 	s.watch(now, queued > s.limit/8)
-	if s.pressed = queued > s.limit*2/3 || queued > s.limit/4 && now.Sub(s.watchedFrom) >= heardFor; !s.pressed {
+	if s.pressed = queued > s.limit*2/3 || queued > s.limit/4 && now.Sub(s.watchedFrom) >= times.HeardFor; !s.pressed {
 		return batch
 	}
 	s.kept = s.kept[:0]
@@ -83,9 +80,9 @@ func (s *silentHosts) watch(now time.Time, filling bool) {
 		s.watchedFrom = now
 	}
 	if filling {
-		s.watchUntil = now.Add(watchFor)
+		s.watchUntil = now.Add(times.WatchFor)
 	}
-	if now.Sub(s.periodAt) >= heardFor {
+	if now.Sub(s.periodAt) >= times.HeardFor {
 		s.heard, s.tried, s.periodAt = [2]map[netip.Addr]bool{{}, s.heard[0]}, map[netip.Addr]bool{}, now
 	}
 	s.watching.Store(now.Before(s.watchUntil))

@@ -11,57 +11,23 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/paxos/transport/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// acceptPause is how long to accept no connection after an error, such as a lack of file
-// descriptors.
-const acceptPause = 10 * time.Millisecond
-
-// tcpTimeouts has the timeouts of connections. The defaults are generous: a peer whose connection
-// is closed has to open a new one, and the protocols repeat what was lost.
+// tcpTimeouts has the timeouts of connections. Package times explains each under the same name.
 type tcpTimeouts struct {
-	dial  time.Duration // until it is open
-	hello time.Duration // until both ends are authenticated
-	step  time.Duration // for stepBytes of a frame
-	frame time.Duration // for a whole frame, in either direction; see scaled
-	// idle is how long the side that opened a stream keeps it while nothing arrives. The side that
-	// accepted a connection waits twice as long, so that hardly anything is sent into one that is
-	// being closed.
-	idle time.Duration
-
+	dial, hello, step, frame, idle time.Duration
 	// These are for streams.
-	direct time.Duration // until a frame to another node is sent in fragments
-	redial time.Duration // after an address could not be reached
-	resend time.Duration // until a request by UDP is repeated for the first time
-	window time.Duration // until the answer to a window of fragments
-	// stuck is how long another node may accept no data. After that something on the way probably
-	// drops it.
-	stuck time.Duration
-	// check is how often a client asks for the address that its datagrams seem to come from, before
-	// it sends on a connection. It is shorter than the time after which a NAT forgets a silent
-	// connection, so that answers by UDP still arrive.
-	check time.Duration
-
-	// The others are for tunnels. keepalive is how often a node shows that the connection works. A
-	// client that receives nothing for dead closes it.
-	keepalive, dead time.Duration
-	// reopen is the pause between the end of a tunnel and the next one to the same node.
-	reopen time.Duration
-	// room is how long a large datagram waits for memory. Those for other ports wait behind it.
-	room time.Duration
-	// silent is how long a port may leave datagrams unanswered before the client suspects UDP.
-	silent time.Duration
-	// probe is the first pause before a client that uses a tunnel tries UDP again.
-	probe time.Duration
+	direct, redial, resend, window, stuck, check time.Duration
+	// These are for tunnels.
+	keepalive, dead, reopen, room, silent, probe time.Duration
 }
 
 var defaultTimeouts = tcpTimeouts{
-	dial: 2 * time.Second, hello: 10 * time.Second, step: 2 * time.Second, frame: 10 * time.Second, idle: 30 * time.Second,
-	direct: 200 * time.Millisecond, redial: 500 * time.Millisecond, resend: 20 * time.Millisecond, stuck: time.Second, check: 10 * time.Second,
-	window:    500 * time.Millisecond,
-	keepalive: time.Second, dead: 3 * time.Second, reopen: 50 * time.Millisecond,
-	room: 500 * time.Millisecond, silent: 190 * time.Millisecond, probe: time.Second,
+	dial: times.Dial, hello: times.Hello, step: times.Step, frame: times.Frame, idle: times.Idle,
+	direct: times.Direct, redial: times.Redial, resend: times.Resend, window: times.Window, stuck: times.Stuck, check: times.Check,
+	keepalive: times.Keepalive, dead: times.Dead, reopen: times.Reopen, room: times.Room, silent: times.Silent, probe: times.Probe,
 }
 
 // connClass tells who opened a connection. Each class has its own limit, so that unauthenticated
@@ -140,7 +106,7 @@ func (m *manager) listen(l *net.TCPListener, serve func(*tcpConn)) {
 			case m.ctx.Err() != nil || errors.Is(err, net.ErrClosed):
 				return
 			default:
-				await[struct{}](m.ctx, nil, acceptPause)
+				await[struct{}](m.ctx, nil, times.AcceptPause)
 			}
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/transport/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -16,9 +17,7 @@ const (
 	// Never is the deadline if nothing is due.
 	Never = wire.Time(math.MaxInt64)
 
-	// forgetAfter is how long a path is kept at least, unless there are more than maxPaths.
-	forgetAfter = 60 * wire.Second
-	maxPaths    = 8192
+	maxPaths = 8192
 )
 
 // Config configures [Paths].
@@ -103,7 +102,7 @@ func (ps *Paths) find(to wire.Addr) *path {
 }
 
 func (ps *Paths) add(now wire.Time, to wire.Addr, client bool) *path {
-	if len(ps.recent) >= maxPaths || now.Sub(ps.rotatedAt) > forgetAfter {
+	if len(ps.recent) >= maxPaths || now.Sub(ps.rotatedAt) > times.ForgetPathAfter {
 		ps.older, ps.recent, ps.rotatedAt = ps.recent, map[wire.Addr]*path{}, now
 	}
 	p := &path{to: to, timing: &nodeTiming, Path: Path{Bytes: min(Safe, ps.cfg.Max)}}

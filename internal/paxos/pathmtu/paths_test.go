@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/anodekv/anode/internal/paxos/transport/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -115,7 +116,7 @@ func TestASizeThatStopsWorkingIsGivenUpAndFoundAgain(t *testing.T) {
 			t.Errorf("after the MTU fell: %v", sizes)
 		}
 		l.route, l.carries = 8972, 8972
-		if sizes := l.busy(raiseEvery); l.path() != (Path{8972, true, false}) {
+		if sizes := l.busy(times.RaiseEvery); l.path() != (Path{8972, true, false}) {
 			t.Errorf("after it rose: %v", sizes)
 		}
 		if want := []Path{{1472, true, true}, {8972, true, false}}; !local && !slices.Equal(l.changes, want) {
@@ -141,7 +142,7 @@ func TestAPeerThatAnswersNoProbeGetsWholeDatagrams(t *testing.T) {
 	l := newLink(8972, 1472)
 	for range 2 {
 		l.deaf = true
-		l.busy(replacedAfter + wire.Second)
+		l.busy(times.ReplacedAfter + wire.Second)
 		l.sentBytes = 0
 		if sizes := l.busy(5 * wire.Second); slices.Min(sizes) < MaxCut || l.sentBytes > 1000 {
 			t.Errorf("while it is silent: %v, and %d bytes of probes", sizes, l.sentBytes)
@@ -167,7 +168,7 @@ func TestUnusedPathsAreForgotten(t *testing.T) {
 	for i := range 3 * maxPaths {
 		l.sender.To(l.now, netip.AddrPortFrom(there.Addr(), uint16(i)), 3000)
 	}
-	l.sender.Tick(l.now.Add(2 * raiseEvery))
+	l.sender.Tick(l.now.Add(2 * times.RaiseEvery))
 	if s := l.sender; len(s.recent)+len(s.older) > 2*maxPaths || len(s.probing) > 0 || s.Due() != Never {
 		t.Errorf("%d and %d paths, %d are probed", len(s.recent), len(s.older), len(s.probing))
 	}

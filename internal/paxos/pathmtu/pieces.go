@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/transport/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -17,8 +18,6 @@ const (
 	// maxJoining and maxJoiningBytes bound the datagrams that lack pieces. The oldest makes room.
 	maxJoining      = 256
 	maxJoiningBytes = 4 << 20
-	// joinTime is how long to wait for the last piece.
-	joinTime = wire.Second
 )
 
 // Cut returns the pieces of a datagram, of at most limit bytes each. It appends them to memory.
@@ -91,7 +90,7 @@ func (j *joiner) find(now wire.Time, from wire.Addr, number wire.Op, size, count
 			return i
 		}
 	}
-	for len(j.joining) > 0 && (len(j.joining) >= maxJoining || j.bytes+size > maxJoiningBytes || now.Sub(j.joining[0].beganAt) > joinTime) {
+	for len(j.joining) > 0 && (len(j.joining) >= maxJoining || j.bytes+size > maxJoiningBytes || now.Sub(j.joining[0].beganAt) > times.Join) {
 		wire.PutBuffer(j.remove(0))
 	}
 	j.bytes += size

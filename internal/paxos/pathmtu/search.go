@@ -3,30 +3,18 @@ package pathmtu
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/transport/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
 // commonSizes fit the MTUs of common tunnels, of Ethernet and of jumbo frames, by IPv6 and IPv4.
 var commonSizes = []int{Floor, Safe, 1320, 1400, 1452, 1472, 4000, 8400, 8900, 8952, 8972}
 
-const (
-	// maxMisses is how many probes of a size must be lost, while the small probe behind each is
-	// answered, before the size counts as too large. Random loss rarely does that.
-	maxMisses = 5
-	// missWait is how long the answer to a large probe may come after that to the small one.
-	missWait = 20 * wire.Millisecond
-	// firstWait is how long to wait for any answer. It doubles up to longestWait.
-	firstWait, longestWait = 50 * wire.Millisecond, 400 * wire.Millisecond
-	// raiseEvery is how often to try for a larger size. A path that is not used for so long is no
-	// longer probed.
-	raiseEvery = 10 * wire.Second
-	// replacedAfter is how long a peer that has answered before must be silent until it may have
-	// been replaced by an earlier version.
-	replacedAfter = 3 * wire.Second
-)
+// maxMisses is how many probes of a size must be lost, while the small probe behind each is
+// answered, before the size counts as too large. Random loss rarely does that.
+const maxMisses = 5
 
-// timing differs between paths. Those of clients are many, so they are probed less often. They
-// often carry a single request, which cannot wait for long.
+// timing differs between the paths of nodes and those of clients.
 type timing struct {
 	// checkEvery is how often the size is probed while large datagrams are sent.
 	checkEvery wire.Duration
@@ -35,8 +23,8 @@ type timing struct {
 }
 
 var (
-	nodeTiming   = timing{checkEvery: 250 * wire.Millisecond, oldAfter: wire.Second}
-	clientTiming = timing{checkEvery: wire.Second, oldAfter: 100 * wire.Millisecond}
+	nodeTiming   = timing{checkEvery: times.NodeCheckEvery, oldAfter: times.NodeOldAfter}
+	clientTiming = timing{checkEvery: times.ClientCheckEvery, oldAfter: times.ClientOldAfter}
 )
 
 // path is the search for the size of one path. It tries the largest size first, which most paths
@@ -79,7 +67,7 @@ type probe struct {
 func (p *path) mayBeOld(now wire.Time) bool {
 	limit := p.timing.oldAfter
 	if p.known {
-		limit = replacedAfter
+		limit = times.ReplacedAfter
 	}
 	return p.silent && now.Sub(p.askedAt) >= limit
 }
@@ -90,7 +78,7 @@ func (ps *Paths) check(now wire.Time, p *path) {
 		ps.attempt(now, p, p.Bytes)
 		return
 	}
-	p.raiseAt = now.Add(raiseEvery)
+	p.raiseAt = now.Add(times.RaiseEvery)
 	for _, size := range slices.Backward(ps.sizes) {
 		if ps.begin(now, p, size) {
 			return
@@ -110,7 +98,7 @@ func (ps *Paths) attempt(now wire.Time, p *path, size int) {
 // begin sends the first probe of a size, and reports whether it fits this host's route. A check of
 // a size that worked is a single datagram.
 func (ps *Paths) begin(now wire.Time, p *path, size int) (fits bool) {
-	p.probe = probe{size: size, number: wire.Op(ps.cfg.Random()), wait: firstWait}
+	p.probe = probe{size: size, number: wire.Op(ps.cfg.Random()), wait: times.FirstProbeWait}
 	if !p.listed {
 		p.listed, ps.probing = true, append(ps.probing, p)
 	}
@@ -149,7 +137,7 @@ func (ps *Paths) answered(now wire.Time, p *path, size int, try wire.Op) {
 		if q.missed = true; q.paired {
 			q.misses++
 		}
-		ps.wake(p, now.Add(missWait))
+		ps.wake(p, now.Add(times.MissWait))
 	}
 }
 
@@ -157,10 +145,10 @@ func (ps *Paths) answered(now wire.Time, p *path, size int, try wire.Op) {
 // dead, and what is sent to a dead host waits in the buffer of the socket.
 func (ps *Paths) repeat(now wire.Time, p *path) {
 	switch q := &p.probe; {
-	case now.Sub(p.usedAt) > raiseEvery:
+	case now.Sub(p.usedAt) > times.RaiseEvery:
 		q.size = 0
 	case !q.missed:
-		q.wait = min(2*q.wait, longestWait)
+		q.wait = min(2*q.wait, times.LongestProbeWait)
 		ps.try(now, p, false, true)
 	case q.misses >= maxMisses:
 		p.Narrow = true

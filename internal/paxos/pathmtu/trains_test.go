@@ -3,6 +3,7 @@ package pathmtu
 import (
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/transport/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -20,7 +21,7 @@ func TestTrainsAreUsedOnlyWhileTheirProbesArrive(t *testing.T) {
 			return fate != "refused"
 		}
 		if l.busy(wire.Second); l.deaf {
-			l.busy(replacedAfter)
+			l.busy(times.ReplacedAfter)
 		}
 		if got := l.sender.Trains(l.now, there); got != (fate == "whole") {
 			t.Errorf("trains that are %s are used: %v", fate, got)

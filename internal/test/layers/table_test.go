@@ -57,7 +57,7 @@ var table = []row{
 	{packages: []string{"./internal/txn/slab"}, never: with(without(core, "sync/..."), "sync"), pure: true},
 	{packages: []string{"./internal/txn/directory", "./internal/shard/gossip"}, never: coreWithAddresses, pure: true},
 	{packages: []string{"./txn/...", "./internal/txn/...", "./internal/paxos/coder", "./internal/paxos/pathmtu", "./internal/paxos/rtt", "./internal/paxos/times",
-		"./internal/paxos/feature", "./internal/paxos/fitness", "./internal/access/rights", "./bpf/model", "./shard/status"}, never: core, pure: true},
+		"./internal/paxos/feature", "./internal/paxos/fitness", "./internal/paxos/transport/times", "./internal/access/rights", "./bpf/model", "./shard/status"}, never: core, pure: true},
 
 	// The replica loop knows the offload only through an interface that it declares itself.
 	{packages: []string{"./shard/replica"}, never: []string{"./txn/...", "./bpf/..."}},
