@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/client/conn"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -45,12 +46,9 @@ func (c *Client) askTime(ctx context.Context, op, key string) (*conn.ShardClock,
 	})
 }
 
-// firstTouchWait is how long touchAny waits for a shard at first. Each round over all doubles it.
-const firstTouchWait = 100 * time.Millisecond
-
 // touchAny asks one shard after the other, until one answers. It fails early only if none can.
 func touchAny(ctx context.Context, c *Client, op Op) (err error) {
-	for wait, waited := firstTouchWait, true; waited; wait = min(2*wait, time.Minute) {
+	for wait, waited := time.Duration(times.FirstTouchWait), true; waited; wait = min(2*wait, times.LongestTouchWait) {
 		waited = false
 		for _, g := range (linkedClient{c}).Serving() {
 			step, cancel := c.env.WithTimeout(ctx, wait)
@@ -85,7 +83,7 @@ func (c *Client) touch(ctx context.Context, op Op, l *slots.Layout, linearizable
 
 // timeOfDay reads a clock. If it has to ask a shard, it asks the shard of key.
 func (c *Client) timeOfDay(ctx context.Context, clock *conn.ShardClock, op, key string) (txn.Timestamp, error) {
-	if t, ok := clock.At(c.conn.Now(), conn.ClockValidity); ok {
+	if t, ok := clock.At(c.conn.Now(), times.ClockValidity); ok {
 		return t, nil
 	}
 	clock, err := c.askTime(ctx, op, key)

@@ -10,10 +10,6 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// priorityAge is added to the age of a transaction with the priority [High], and taken from that of
-// one with [Low].
-const priorityAge = time.Second
-
 // maxPromptRuns bounds the runs without a pause. If a transaction still loses, turns do not help:
 // its function may write its own keys with the Client.
 const maxPromptRuns = 8

@@ -11,18 +11,11 @@ import (
 	"github.com/anodekv/anode/internal/base/env"
 	"github.com/anodekv/anode/internal/client/conn"
 	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
-)
-
-const (
-	// leaderWait is how long a shard may be without a leader before Copies looks for a copy. An
-	// election takes a fraction of it.
-	leaderWait = 2 * time.Second
-	// copyWait is how long to wait for a replica before its node is asked why it is silent.
-	copyWait = time.Second
 )
 
 // Copy is the data that one node holds of a shard without a leader. Later writes may be missing. Of
@@ -92,7 +85,7 @@ func (c *Client) findCopies(ctx context.Context) ([]Copy, []replicaAt, error) {
 // copyOf returns the latest copy of a shard, or nil if the shard has a leader.
 func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (_ *Copy, silent []replicaAt, _ error) {
 	page := coordinator.Page{Group: g, ScanRequest: txn.ScanRequest{Limit: 1, Linearizable: true}} // a leader may have just lost its followers
-	_, err := c.pageWithin(ctx, leaderWait, page)
+	_, err := c.pageWithin(ctx, times.LeaderWait, page)
 	if err == nil || !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrDataLoss) || ctx.Err() != nil {
 		return nil, nil, err
 	}
@@ -104,7 +97,7 @@ func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (_ *Copy, silent []
 	env.Each(c.env, len(members), func(r int) {
 		page := page
 		page.Copy, page.Replica = true, wire.ReplicaID(r)
-		reply, err := c.pageWithin(ctx, copyWait, page)
+		reply, err := c.pageWithin(ctx, times.CopyWait, page)
 		if errs[r] = err; err == nil && reply.At != (txn.Position{}) {
 			copies[r] = Copy{Node: members[r], Time: time.Unix(0, int64(reply.Time)), replica: page.Replica, hiddenPosition: link.At(reply.At)}
 		}
@@ -136,7 +129,7 @@ func (c *Client) pageWithin(ctx context.Context, wait time.Duration, page coordi
 // holders is [Client.owners] for a cluster in which a move may never end, because one of its shards
 // has no leader. After a short wait it returns all shards, since any of them may be the target.
 func (c *Client) holders(ctx context.Context, of slots.Set, at txn.Timestamp) (*slots.Layout, []wire.GroupID) {
-	ctx, cancel := c.env.WithTimeout(ctx, leaderWait)
+	ctx, cancel := c.env.WithTimeout(ctx, times.LeaderWait)
 	defer cancel()
 	l, groups, err := c.owners(ctx, "scan", of, at)
 	if err == nil {

@@ -10,19 +10,15 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/shard/status"
 )
 
 // A replica answers nobody while it loads its data. Only the status of its node tells it from one
 // that is down.
 
-const (
-	// replicaPatience is for how long the replica of a node that runs may be silent without
-	// progress.
-	replicaPatience = 30 * time.Second
-	// statusRounds is how often a node is asked for its status before it counts as down.
-	statusRounds = 3
-)
+// statusRounds is how often a node is asked for its status before it counts as down.
+const statusRounds = 3
 
 // replicaAt names a replica.
 type replicaAt struct {
@@ -45,7 +41,7 @@ func askNodes(ctx context.Context, c *Client, wanted []replicaAt) (map[string]*s
 	for _, node := range c.conn.Topology().Nodes {
 		cfg.Servers = append(cfg.Servers, net.JoinHostPort(node.Host, strconv.Itoa(int(node.Port))))
 	}
-	opening, cancel := c.env.WithTimeout(ctx, leaderWait)
+	opening, cancel := c.env.WithTimeout(ctx, times.LeaderWait)
 	defer cancel()
 	m, err := OpenMonitor(opening, cfg)
 	if errors.Is(err, ErrUnavailable) { // all nodes are down
@@ -131,9 +127,9 @@ func (a awaitedReplicas) update(now time.Time, silent []replicaAt, reports map[s
 			continue
 		case !known:
 			a[r] = now
-		case now.Sub(since) > replicaPatience:
+		case now.Sub(since) > times.ReplicaPatience:
 			return nil, newError("scan", "", ErrUnavailable, fmt.Errorf("the replica of %v may hold the latest copy, and has not answered for %v although its node ran: "+
-				"see `anode status`, and try again; to do without that copy, stop the node first", r, replicaPatience))
+				"see `anode status`, and try again; to do without that copy, stop the node first", r, times.ReplicaPatience))
 		}
 		waiting = append(waiting, fmt.Sprintf("%v: %s", r, text))
 	}

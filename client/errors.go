@@ -10,7 +10,7 @@ import (
 
 	"github.com/anodekv/anode/internal/access/login"
 	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -97,12 +97,10 @@ type Error struct {
 	// Context is the error of the context, if it ended the operation.
 	Context error
 
-	// stalled means that the call has waited for an outage, or for stallTime and not for its turn.
+	// stalled means that the call has waited for an outage, or for [times.DownAfter] and not for
+	// its turn.
 	stalled bool
 }
-
-// stallTime is longer than a call takes at a shard that serves, also with a change of leader.
-const stallTime = wire.Second
 
 func (e *Error) Error() string {
 	var b strings.Builder
@@ -192,7 +190,7 @@ func (c *Client) blameEnd(e *Error) *Error {
 // failureOf returns the error for a call that has not succeeded.
 func (c *Client) failureOf(ctx context.Context, k *conn.Call, op, key string) *Error {
 	e := c.explain(failure(op, key, &k.Done, ctx.Err()))
-	e.stalled = !isConflict(e) && (k.Done.Outage || k.Done.Cause.Reason == txn.ReasonStranded || c.conn.Age(k) >= stallTime)
+	e.stalled = !isConflict(e) && (k.Done.Outage || k.Done.Cause.Reason == txn.ReasonStranded || c.conn.Age(k) >= times.DownAfter)
 	return e
 }
 

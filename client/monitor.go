@@ -14,19 +14,12 @@ import (
 	"github.com/anodekv/anode/internal/access/login"
 	"github.com/anodekv/anode/internal/base/env"
 	"github.com/anodekv/anode/internal/client/conn"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
-)
-
-const (
-	// silentAfter is how long a node may take to report its status.
-	silentAfter = 500 * time.Millisecond
-	// busyWait is how much longer it may take if it has refused because it was asked too often. It
-	// refuses for at most a second.
-	busyWait = 1100 * time.Millisecond
 )
 
 // Errors of nodes in a [ClusterStatus].
@@ -102,7 +95,7 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 	m.directoryNonce, m.heard = m.directoryNonce+1, false
 	var servers []wire.Addr
 	in := make([]transport.Datagram, conn.RecvBatch)
-	limit, askAt := m.d.Env().Now().Add(silentAfter), time.Time{}
+	limit, askAt := m.d.Env().Now().Add(times.StatusWait), time.Time{}
 	dialed := m.d.Socket.Stats().Stream.Dialed
 	for first := true; slices.ContainsFunc(m.nodes, monitored.awaited) && m.d.Env().Now().Before(limit); {
 		if now := m.d.Env().Now(); !now.Before(askAt) {
@@ -116,7 +109,7 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 				}
 				m.askDirectory(servers...)
 			}
-			first, askAt = false, m.d.Env().Now().Add(conn.DiscoveryRetry)
+			first, askAt = false, m.d.Env().Now().Add(times.DiscoveryRetry)
 		}
 		n, err := m.d.Socket.Recv(in, env.Until(m.d.Env(), askAt))
 		switch {
@@ -135,15 +128,15 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 			news, refused := m.receive(&a)
 			if news {
 				m.resolve(ctx)
-				limit, askAt = m.d.Env().Now().Add(max(silentAfter, env.Until(m.d.Env(), limit))), time.Time{}
+				limit, askAt = m.d.Env().Now().Add(max(times.StatusWait, env.Until(m.d.Env(), limit))), time.Time{}
 			}
 			if refused {
-				limit = m.d.Env().Now().Add(busyWait)
+				limit = m.d.Env().Now().Add(times.BusyWait)
 			}
 		}
 		// The handshakes of TCP take three round trips. They prolong the wait once.
 		if m.d.Socket.Stats().Stream.Dialed > dialed {
-			limit, dialed = limit.Add(silentAfter), math.MaxUint64
+			limit, dialed = limit.Add(times.StatusWait), math.MaxUint64
 		}
 	}
 	out := ClusterStatus{Topology: m.d.Known.Topology}
@@ -266,7 +259,7 @@ func (n *monitored) take(parts *status.Collector, body []byte) (refused bool) {
 // resolve resolves the names of hosts whose addresses are not known, or that were silent in the
 // last call.
 func (m *Monitor) resolve(ctx context.Context) {
-	ctx, cancel := m.d.Env().WithTimeout(ctx, silentAfter)
+	ctx, cancel := m.d.Env().WithTimeout(ctx, times.StatusWait)
 	defer cancel()
 	env.Each(m.d.Env(), len(m.nodes), func(i int) {
 		if n, node := &m.nodes[i], m.d.Known.Topology.Nodes[i]; !n.resolved && n.answer == nil {
@@ -284,7 +277,7 @@ func (m *Monitor) resolve(ctx context.Context) {
 
 // resolveServers returns the present addresses of the servers.
 func (m *Monitor) resolveServers(ctx context.Context) []wire.Addr {
-	ctx, cancel := m.d.Env().WithTimeout(ctx, silentAfter)
+	ctx, cancel := m.d.Env().WithTimeout(ctx, times.StatusWait)
 	defer cancel()
 	first, other, _ := m.d.Resolver().Servers(ctx, m.servers) // the nodes count as silent
 	return append(first, other...)

@@ -3,6 +3,7 @@ package route
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -10,13 +11,8 @@ import (
 // processors of the clients' hosts. Each client has few requests, so the estimates for one group
 // and class learn slowly. Whatever it sends because an answer is late makes the queues longer.
 
-const (
-	// promptAnswer is the time beyond which an answer counts as delayed.
-	promptAnswer = 50 * wire.Millisecond
-	// congestionFactor allows for the variation of delays, and maxCongestion bounds the result.
-	congestionFactor = 4
-	maxCongestion    = 2 * wire.Second
-)
+// congestionFactor allows for the variation of delays.
+const congestionFactor = 4
 
 // congestion has the times of the last answers of all groups. A loss or a lock delays some answers,
 // and overload delays all.
@@ -34,10 +30,10 @@ func (c *congestion) add(took wire.Duration) {
 // last answers were delayed.
 func (s *Sender) Congestion() wire.Duration {
 	c := &s.congestion
-	if c.answers == 0 || c.took[(c.answers-1)%len(c.took)] <= promptAnswer {
+	if c.answers == 0 || c.took[(c.answers-1)%len(c.took)] <= times.PromptAnswer {
 		return 0
 	}
-	delay := slices.Min(c.took[:min(c.answers, len(c.took))]) - promptAnswer
+	delay := slices.Min(c.took[:min(c.answers, len(c.took))]) - times.PromptAnswer
 	delay = min(delay, 2*(slices.Max(c.took[:])-slices.Min(c.took[:]))) // equal delays are distance
-	return min(congestionFactor*max(delay, 0), maxCongestion)
+	return min(congestionFactor*max(delay, 0), times.MaxCongestion)
 }

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -9,15 +10,9 @@ import (
 // learns that from its owner, and tells the owner when to ask the nodes. Until then requests may go
 // to replicas that do not lead, which costs only time.
 
-const (
-	// AskAfter is how long a group may leave requests without an answer before the owner should ask
-	// for the directory. It should ask again as often, and every RetryMax after longSilence.
-	AskAfter    = 200 * wire.Millisecond
-	longSilence = 5 * wire.Second
-	// firstAskPause follows the first question about a later configuration, and doubles up to
-	// AskAfter. The nodes list the members only when a majority has entered, a moment later.
-	firstAskPause = 2 * wire.Millisecond
-)
+// AskAfter is how long a group may leave requests without an answer before the owner should ask
+// for the directory. It should ask again as often, and every RetryMax after some seconds.
+const AskAfter wire.Duration = times.AskAfter
 
 // asking says when the owner should ask for the directory.
 type asking struct {
@@ -110,7 +105,7 @@ func (s *Sender) tickAsking(now wire.Time) {
 		ask = ask || g.silence.lasts && now >= g.silence.askAt
 	}
 	if ask && a.later {
-		a.pause = min(max(2*a.pause, firstAskPause), AskAfter)
+		a.pause = min(max(2*a.pause, times.FirstMembersPause), AskAfter)
 		a.later, a.notBefore = false, now.Add(a.pause)
 	}
 	if a.due = a.due || ask; a.later {
@@ -122,7 +117,7 @@ func (s *Sender) tickAsking(now wire.Time) {
 		}
 		if ask { // one question serves all groups
 			g.silence.askAt = now.Add(AskAfter + s.Congestion())
-			if now.Sub(g.silence.since) > longSilence {
+			if now.Sub(g.silence.since) > times.LongSilence {
 				g.silence.askAt = now.Add(max(AskAfter, s.cfg.RetryMax))
 			}
 		}

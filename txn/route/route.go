@@ -4,18 +4,17 @@ import (
 	"cmp"
 	"math/rand/v2"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
 
 // Defaults of a [Config].
 const (
-	// DefaultRetry is a hundred round trips in a data centre. An answer that is so late was lost
-	// or waits for another transaction, unless the leader is busy with earlier requests.
-	DefaultRetry = 20 * wire.Millisecond
-	// DefaultRetryMax keeps the load small that clients cause while their shard is unavailable, and
-	// is short enough that a person hardly notices the delay when the shard is back.
-	DefaultRetryMax = 500 * wire.Millisecond
+	// DefaultRetry is 20 ms.
+	DefaultRetry wire.Duration = times.Retry
+	// DefaultRetryMax is 500 ms.
+	DefaultRetryMax wire.Duration = times.RetryMax
 )
 
 const (

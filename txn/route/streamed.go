@@ -1,15 +1,12 @@
 package route
 
-import "github.com/anodekv/anode/paxos/wire"
-
-const (
-	// streamedBytes is the size above which requests travel by TCP.
-	streamedBytes = 16 << 10
-	// maxCopyPause bounds the pause between two copies of such requests.
-	maxCopyPause = 2 * wire.Second
-	// byteTime is how long a byte takes on the slowest link that the sender allows for.
-	byteTime = 16 * wire.Microsecond
+import (
+	"github.com/anodekv/anode/internal/txn/client/times"
+	"github.com/anodekv/anode/paxos/wire"
 )
+
+// streamedBytes is the size above which requests travel by TCP.
+const streamedBytes = 16 << 10
 
 // streamed paces the copies of a group's large requests. These are rarely lost, and small ones
 // overtake them. On a narrow link they are only late, and copies would fill it.
@@ -25,14 +22,14 @@ func (s *streamed) holdsBack(now wire.Time, r *Request) bool {
 	if !r.isStreamed() || r.postponed {
 		return false
 	}
-	usual := min(2*s.took, wire.Duration(len(r.Body))*byteTime)
+	usual := min(2*s.took, wire.Duration(len(r.Body))*times.PerByte)
 	return now < s.copyAt || now.Sub(r.begun) < usual
 }
 
 // timedOut records that a request is repeated. The pauses double while nothing arrives.
 func (s *streamed) timedOut(now wire.Time, r *Request) {
 	if r.isStreamed() {
-		s.copyAt = now.Add(min(now.Sub(max(r.begun, r.refusedAt)), maxCopyPause))
+		s.copyAt = now.Add(min(now.Sub(max(r.begun, r.refusedAt)), times.MaxCopyPause))
 	}
 }
 

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/share"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
 const (
-	// downAfter is the time without any answer after which a shard counts as down.
-	downAfter = wire.Second
 	// startCalls is the number of waiting calls of a lane that are sent together. The shard works
 	// on them while the client prepares the next ones.
 	startCalls = 256
@@ -171,7 +170,7 @@ func (a *admission) admit(now wire.Time, k *Call) {
 		a.spent += k.cost
 	}
 	a.inWindows.push(k)
-	a.confine(now, k, downAfter)
+	a.confine(now, k, times.DownAfter)
 }
 
 // remove forgets a call that has been running.
@@ -235,7 +234,7 @@ func (a *admission) endTurn() (more bool) {
 
 // review frees the windows of the calls that are no load for them.
 func (a *admission) review(now wire.Time) {
-	a.reviewAt = now.Add(slowCall)
+	a.reviewAt = now.Add(times.SlowCall)
 	for range a.inWindows.len {
 		k := a.inWindows.pop()
 		k.overdue = slices.ContainsFunc(k.claims, func(c claim) bool { return c.isOverdue(now, k) })
@@ -244,7 +243,7 @@ func (a *admission) review(now wire.Time) {
 			k.claims[0].leave(now, k)
 			k.claims[0].overdue += k.cost
 		} else {
-			a.confine(now, k, downAfter)
+			a.confine(now, k, times.DownAfter)
 			a.inWindows.push(k)
 		}
 	}

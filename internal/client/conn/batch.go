@@ -1,14 +1,9 @@
 package conn
 
 import (
-	"time"
-
 	"github.com/anodekv/anode/internal/base/env"
+	"github.com/anodekv/anode/internal/txn/client/times"
 )
-
-// maxBatchWait bounds how long a batcher waits. It is several times what 64 callers need to call
-// again. On a busy machine, the loop would otherwise wait for the last of them.
-const maxBatchWait = 200 * time.Microsecond
 
 // maxExpected bounds the callers that a batcher waits for.
 const maxExpected = 1024
@@ -20,8 +15,8 @@ const maxExpected = 1024
 // wakes the loop. If the loop did not wait, that request would travel alone, although the requests
 // of all could share a datagram. So the batcher counts the callers that were answered and have not
 // called again. While fewer calls are queued, it yields the processor, which takes one or two
-// microseconds. It stops when a yield brings no new call, and after maxBatchWait at the latest,
-// because answers and deadlines wait, too. A single caller never waits.
+// microseconds. It stops when a yield brings no new call, and after [times.MaxBatchWait] at the
+// latest, because answers and deadlines wait, too. A single caller never waits.
 type batcher struct {
 	// expected is the number of callers that were answered and have not called again. It is an
 	// estimate, because some never call again.
@@ -34,7 +29,7 @@ func (b *batcher) wait(e env.Env, q *queue) bool {
 	if n == 0 || n >= b.expected {
 		return false
 	}
-	for began := e.Now(); n < b.expected && e.Since(began) < maxBatchWait; {
+	for began := e.Now(); n < b.expected && e.Since(began) < times.MaxBatchWait; {
 		e.Yield()
 		before := n
 		if n = q.len(); n == before {

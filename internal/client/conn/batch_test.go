@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/base/env"
+	"github.com/anodekv/anode/internal/txn/client/times"
 )
 
 // The requests of callers that were answered together leave together, if they call again one after
@@ -50,7 +51,7 @@ func TestBatcherWaitIsBounded(t *testing.T) {
 	q.put(&Call{})
 	var call func(left int)
 	call = func(left int) { // each yield adds one call and takes long
-		for began := time.Now(); time.Since(began) < maxBatchWait; {
+		for began := time.Now(); time.Since(began) < times.MaxBatchWait; {
 			continue
 		}
 		q.put(&Call{})

@@ -3,18 +3,9 @@ package conn
 import (
 	"sync/atomic"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-)
-
-const (
-	// clockInterval is how often the time in answers is recorded.
-	clockInterval = 100 * wire.Millisecond
-	// ClockValidity is how long a recorded time is valid. It is short, because the machine may have
-	// been suspended since.
-	ClockValidity = wire.Second
-	// clockStep is a difference to the recorded time that is recorded at once: clocks were set.
-	clockStep = int64(wire.Second)
 )
 
 // ShardClock knows the time by the clocks of the shards. Their leaders send it with every answer.
@@ -26,7 +17,7 @@ type ShardClock struct {
 // record records the time that came with an answer; 0 is none.
 func (c *ShardClock) record(now wire.Time, wall int64) {
 	last, off := wire.Time(c.recordedAt.Load()), wall-int64(now)-c.ahead.Load()
-	if wall != 0 && (last == 0 || now.Sub(last) >= clockInterval || max(off, -off) > clockStep) {
+	if wall != 0 && (last == 0 || now.Sub(last) >= times.ClockInterval || max(off, -off) > times.ClockStep) {
 		c.ahead.Store(wall - int64(now))
 		c.recordedAt.Store(int64(now))
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/share"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -81,7 +82,7 @@ type Conn struct {
 	follower  follower
 	probe     probe
 
-	idle          time.Duration // idleSleep, except in tests
+	idle          time.Duration // times.IdleSleep, except in tests
 	sleepsUntil   wire.Time     // if nothing arrives
 	turnDue       bool          // there is work for another turn at once
 	pace          pace
@@ -97,7 +98,7 @@ func Start(d *Discovery) *Conn {
 		env: d.Env(), socket: d.Socket, keys: d.frameKeys(), cluster: wire.ClusterID(d.Known.Topology.Cluster), addrs: d.addrs,
 		out: transport.NewOutbox(cfg.DatagramBytes), epoch: d.Env().Now(),
 		in: make([]transport.Datagram, RecvBatch), resume: make(chan struct{}, 1), receiver: wait.NewMutex(),
-		idle: idleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}),
+		idle: times.IdleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}),
 		follower: newFollower(d), probe: probe{nonce: d.Nonce}, base: d.Base,
 		needs: needs{readers: map[need]readers{}},
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/base/env"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -53,8 +54,8 @@ func (c *Conn) awaitDirect(ctx context.Context, k *Call) {
 // before the loop looks.
 func (c *Conn) receiveDirect(ctx context.Context, k *Call) bool {
 	defer c.receiver.Unlock()
-	for sleep := directWait; ; {
-		n, err := c.socket.Recv(c.in, min(sleep, directWait))
+	for sleep := time.Duration(times.DirectWait); ; {
+		n, err := c.socket.Recv(c.in, min(sleep, times.DirectWait))
 		if err != nil {
 			return false
 		}
@@ -119,7 +120,7 @@ func (c *Conn) parkTime(already, received bool) time.Duration {
 	switch {
 	case !c.coord.AwaitsVotes():
 	case calling:
-		longest = min(longest, voteWait)
+		longest = min(longest, times.VoteWait)
 	default:
 		longest = min(longest, time.Duration(c.pace.votesDue().Sub(now)))
 	}

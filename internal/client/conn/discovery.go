@@ -15,6 +15,7 @@ import (
 	"github.com/anodekv/anode/internal/base/env"
 	"github.com/anodekv/anode/internal/base/hosts"
 	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
@@ -22,14 +23,8 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-const (
-	// DiscoveryRetry is how long to wait for an answer before asking the servers again.
-	DiscoveryRetry = 100 * time.Millisecond
-	// familyWait is how long to resolve host names in order to learn their family.
-	familyWait = time.Second
-	// RecvBatch bounds the datagrams that are received at once.
-	RecvBatch = 64
-)
+// RecvBatch bounds the datagrams that are received at once.
+const RecvBatch = 64
 
 // Options are the checked settings of a connection. client.Config describes most of them.
 type Options struct {
@@ -137,16 +132,16 @@ func (d *Discovery) ask(ctx context.Context, servers []wire.Addr) error {
 	var last error
 	in := make([]transport.Datagram, RecvBatch)
 	var askAt time.Time
-	for resolveAt := d.Env().Now().Add(resolveAgain); ctx.Err() == nil; {
+	for resolveAt := d.Env().Now().Add(times.ResolveAgain); ctx.Err() == nil; {
 		if d.Env().Now().After(resolveAt) {
 			servers = d.withMoved(ctx, servers)
-			resolveAt = d.Env().Now().Add(resolveAgain)
+			resolveAt = d.Env().Now().Add(times.ResolveAgain)
 		}
 		if now := d.Env().Now(); !now.Before(askAt) {
 			for _, to := range servers {
 				last = cmp.Or(d.Base.Ask(to, TopologyRequest(d.Nonce, 0, 0)), last)
 			}
-			askAt = now.Add(DiscoveryRetry)
+			askAt = now.Add(times.DiscoveryRetry)
 		}
 		n, err := d.Socket.Recv(in, env.Until(d.Env(), askAt))
 		if err != nil {
@@ -250,16 +245,10 @@ func (d *Discovery) resolveNodes(ctx context.Context) (err error) {
 	return nil
 }
 
-// otherFamilyAfter is the head start of the first address family, as in RFC 8305.
-const otherFamilyAfter = 250 * time.Millisecond
-
-// resolveAgain is how often a client that is being opened resolves its servers.
-const resolveAgain = 2 * time.Second
-
 // withMoved adds the present addresses of the servers to those that have not answered, if they are
 // of the same family. The nodes may have moved since the names were resolved.
 func (d *Discovery) withMoved(ctx context.Context, asked []wire.Addr) []wire.Addr {
-	ctx, cancel := d.Env().WithTimeout(ctx, resolveAgain/4)
+	ctx, cancel := d.Env().WithTimeout(ctx, times.ResolveAgain/4)
 	defer cancel()
 	first, other, _ := d.Resolver().Servers(ctx, d.cfg.Servers) // the known addresses stay
 	for _, addr := range append(first, other...) {
@@ -289,7 +278,7 @@ func (d *Discovery) findFamily(ctx context.Context) hosts.Family {
 	case !tunneled(d.Socket):
 		return hosts.IPv6
 	}
-	ctx, cancel := d.Env().WithTimeout(ctx, familyWait)
+	ctx, cancel := d.Env().WithTimeout(ctx, times.FamilyWait)
 	defer cancel()
 	for _, found := range new(hosts.Resolver).Resolve(ctx, d.hostNames()) {
 		if found.Err == nil {
@@ -338,7 +327,7 @@ func (d *Discovery) askEither(ctx context.Context, first, other []wire.Addr) err
 
 // askLater asks for the topology after the head start, on a connection that it closes again.
 func (d *Discovery) askLater(ctx context.Context, servers []wire.Addr) error {
-	if !env.Sleep(ctx, d.Env(), otherFamilyAfter) {
+	if !env.Sleep(ctx, d.Env(), times.OtherFamilyAfter) {
 		return ctx.Err()
 	}
 	if err := d.open(servers[0]); err != nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/fitness"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -12,12 +13,9 @@ import (
 // tell a leader which members are nearer. A leader that is far from its followers hands over only
 // to one of those, see package fitness.
 
-// A node is nearer than another if its round trip is shorter by leastGain, and by the other's
-// divided by gainShare.
-const (
-	leastGain = wire.Millisecond
-	gainShare = 4
-)
+// A node is nearer than another if its round trip is shorter by [times.LeastGain], and by the
+// other's divided by gainShare.
+const gainShare = 4
 
 // distance is the round trip to a node.
 type distance struct {
@@ -71,7 +69,7 @@ func (all basePorts) distances(t *topology.Topology) []memberDistances {
 // nearerThan returns the members that are known to be nearer than one of them.
 func (members memberDistances) nearerThan(to wire.ReplicaID) (nearer fitness.Set) {
 	trip := members[to].least
-	bound := trip - max(leastGain, trip/gainShare)
+	bound := trip - max(times.LeastGain, trip/gainShare)
 	if bound <= 0 {
 		return 0
 	}

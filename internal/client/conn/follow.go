@@ -12,6 +12,7 @@ import (
 	"github.com/anodekv/anode/internal/access/login"
 	"github.com/anodekv/anode/internal/base/hosts"
 	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -22,13 +23,6 @@ import (
 // Nodes come and go, and get other addresses. A client follows by asking base ports for the
 // directory: all that it knows when the coordinator says so, and otherwise one each second. Without
 // the latter, all nodes that an idle client knows could retire unnoticed.
-
-const (
-	// pollEvery is a little less than idleSleep, so that an idle loop asks whenever it wakes.
-	pollEvery = 900 * wire.Millisecond
-	// pollWait is for how long the loop stays to receive the answer, before it may park.
-	pollWait = 50 * wire.Millisecond
-)
 
 // follower is what a client knows of the directory. The loop's mu protects it.
 type follower struct {
@@ -69,12 +63,14 @@ func newFollower(d *Discovery) follower {
 }
 
 // listens reports whether the answer to a poll is about to come.
-func (f *follower) listens(now wire.Time) bool { return !f.heard && now.Sub(f.polledAt) < pollWait }
+func (f *follower) listens(now wire.Time) bool {
+	return !f.heard && now.Sub(f.polledAt) < times.PollWait
+}
 
 // poll asks the next node, and those that owe an answer. If none has answered, it asks everybody.
 func (c *Conn) poll(now wire.Time) {
 	f := &c.follower
-	if now.Sub(f.polledAt) < pollEvery || c.closing.Load() {
+	if now.Sub(f.polledAt) < times.PollEvery || c.closing.Load() {
 		return
 	}
 	heard := f.heard
@@ -102,14 +98,14 @@ func (c *Conn) poll(now wire.Time) {
 func (c *Conn) askEverybody(now wire.Time) {
 	for _, n := range c.follower.ports {
 		c.ask(now, n)
-		c.lookUp(now, n, doubtLookUp)
+		c.lookUp(now, n, times.DoubtLookUp)
 	}
 }
 
 // ask asks at a base port.
 func (c *Conn) ask(now wire.Time, n *basePort) {
 	if n.awaited {
-		c.lookUp(now, n, silentLookUp)
+		c.lookUp(now, n, times.SilentLookUp)
 	}
 	n.nonce, n.awaited = c.follower.nonce, true
 	if now < c.probe.askAt { // the answer counts for the round, too

@@ -6,29 +6,15 @@ import (
 	"github.com/anodekv/anode/internal/base/env"
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/paxos/fitness"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn/route"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
-const (
-	// idleSleep is how long the loop sleeps if nothing is due. New calls wake it.
-	idleSleep = time.Second
-	// activeSleep is how long it sleeps after something was received. It is the shortest time after
-	// which the coordinator repeats a request. So a goroutine that sends its request itself rarely
-	// has to wake the loop for the deadline.
-	activeSleep = time.Duration(route.DefaultRetry * 3 / 4)
-	// directWait is how long a caller receives its own answer. Most answers need a tenth of it. The
-	// loop takes over after that, because only it notices that the caller's context has ended.
-	directWait = 5 * time.Millisecond
-	// parkAfter is the number of calls, one after the other, after which the loop leaves the
-	// receiving to the callers.
-	parkAfter = 4
-	// endWait is how long Close waits for the shards to acknowledge the end of the sessions. One or
-	// two datagrams may be lost in this time.
-	endWait = 100 * time.Millisecond
-)
+// parkAfter is the number of calls, one after the other, after which the loop leaves the
+// receiving to the callers.
+const parkAfter = 4
 
 // run makes turns until the client is closed.
 func (c *Conn) run() {
@@ -160,7 +146,7 @@ func (c *Conn) sleepTime(now, due wire.Time, received bool) time.Duration {
 	}
 	longest := c.idle
 	if received {
-		longest = min(longest, activeSleep)
+		longest = min(longest, times.ActiveSleep)
 	}
 	if c.closing.Load() {
 		longest = min(longest, c.closeWait/16+time.Millisecond)
@@ -261,7 +247,7 @@ func (c *Conn) finished() bool {
 		return false
 	}
 	c.endSessions() // in each turn, because one may have been opened for a cancelled call
-	if limit := c.env.Now().Add(min(endWait, c.closeWait)); limit.Before(c.closeDeadline) {
+	if limit := c.env.Now().Add(min(times.EndWait, c.closeWait)); limit.Before(c.closeDeadline) {
 		c.closeDeadline = limit
 	}
 	return c.coord.Ending() == 0

@@ -3,22 +3,14 @@ package conn
 import (
 	"net/netip"
 	"slices"
-	"time"
 
 	"github.com/anodekv/anode/internal/access/baseport"
 	"github.com/anodekv/anode/internal/access/login"
 	"github.com/anodekv/anode/internal/base/hosts"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/topology"
-)
-
-const (
-	// lookUpTime is how long it may take to resolve a name.
-	lookUpTime = 5 * time.Second
-	// The name of a silent port is resolved again after silentLookUp at the earliest. While calls
-	// go unanswered, so is any other name after doubtLookUp: another node may have got its address.
-	silentLookUp, doubtLookUp = 150 * wire.Millisecond, 2 * wire.Second
 )
 
 // basePort is a place where the client asks for the directory. The loop's mu protects it.
@@ -74,7 +66,7 @@ func (all basePorts) concerns(in *transport.Datagram) bool {
 func (all *basePorts) add(host string, port uint16, r role) *basePort {
 	n := all.find(host, port)
 	if n == nil {
-		n = &basePort{host: host, port: port, awaited: true, lookedAt: -wire.Time(doubtLookUp)}
+		n = &basePort{host: host, port: port, awaited: true, lookedAt: -wire.Time(times.DoubtLookUp)}
 		if ip, err := netip.ParseAddr(host); err == nil {
 			n.addr = netip.AddrPortFrom(ip.Unmap(), port)
 		}
@@ -150,7 +142,7 @@ func (c *Conn) lookUp(now wire.Time, n *basePort, within wire.Duration) {
 	n.looking, n.lookedAt = true, now
 	lookUp := c.follower.lookUp
 	c.env.Go(func() {
-		ctx, cancel := c.env.WithTimeout(c.lookUps, lookUpTime)
+		ctx, cancel := c.env.WithTimeout(c.lookUps, times.LookUpTimeout)
 		defer cancel()
 		ips, _ := lookUp(ctx, "ip", n.host) // the address stays, and the next question tries again
 		c.turning.Lock()

@@ -1,17 +1,12 @@
 package conn
 
 import (
-	"time"
-
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// A caller is eager if it calls within eagerGap of each answer, and has done so after a commit,
-// too. Its next call will probably receive the final votes of its last commit, so the loop leaves
-// them to it for voteWait.
-const eagerGap, voteWait = 250 * wire.Microsecond, time.Millisecond
-
-// pace follows the pauses of a single caller.
+// pace follows the pauses of a single caller. It is eager if it calls within [times.EagerGap] of
+// each answer, and has done so after a commit, too.
 type pace struct {
 	answeredAt wire.Time
 	lastKind   Kind // of the call that was answered then
@@ -25,7 +20,7 @@ func (p *pace) answered(now wire.Time, kind Kind) {
 
 func (p *pace) called(now wire.Time) {
 	switch {
-	case now.Sub(p.answeredAt) >= eagerGap:
+	case now.Sub(p.answeredAt) >= times.EagerGap:
 		p.eager = false
 	case p.lastKind == Commit:
 		p.eager = true
@@ -37,5 +32,5 @@ func (p *pace) votesDue() wire.Time {
 	if !p.eager {
 		return 0
 	}
-	return p.answeredAt.Add(wire.Duration(voteWait))
+	return p.answeredAt.Add(wire.Duration(times.VoteWait))
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/base/env"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
@@ -19,15 +20,9 @@ import (
 // ErrRefounded is the cause of such an end.
 var ErrRefounded = errors.New("the cluster was founded again since this client was opened, and has other data: open the client again")
 
-const (
-	// slowAfter is how long a call may be under way before the client asks the nodes. askEvery is
-	// the least time that a round of questions takes.
-	slowAfter = 250 * wire.Millisecond
-	askEvery  = wire.Second
-	// aloneRounds is for how many rounds only a cluster with other nodes must answer before it
-	// counts as the successor.
-	aloneRounds = 3
-)
+// aloneRounds is for how many rounds only a cluster with other nodes must answer before it
+// counts as the successor.
+const aloneRounds = 3
 
 // Ping returns nil when a node of the cluster has answered, or else [ErrClosed] or [ErrNoAnswer].
 func (c *Conn) Ping(ctx context.Context) error {
@@ -128,7 +123,7 @@ func (c *Conn) tickProbe(now wire.Time) {
 		}
 	}
 	pinged := p.pinged
-	p.token, p.lookAt, p.pinged = c.token, now.Add(slowAfter+2*c.coord.Congestion()), false
+	p.token, p.lookAt, p.pinged = c.token, now.Add(times.FoundingAfter+2*c.coord.Congestion()), false
 	if !slow || now < p.askAt && !pinged || c.closing.Load() {
 		return
 	}
@@ -137,7 +132,7 @@ func (c *Conn) tickProbe(now wire.Time) {
 			c.refound()
 			return
 		}
-		p.cancelled, p.askAt = false, now.Add(askEvery)
+		p.cancelled, p.askAt = false, now.Add(times.FoundingEvery)
 	}
 	for _, n := range c.follower.ports {
 		if p.silent || n.roles&roleMember != 0 {

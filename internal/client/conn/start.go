@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -165,7 +166,7 @@ func (c *Conn) refuse(now wire.Time, k *Call) {
 			outage.Detail = done.Cause.Detail
 		}
 		done.Group, done.Cause = outage.Group, outage
-	case c.coord.StuckAt(now, done.Group) >= downAfter:
+	case c.coord.StuckAt(now, done.Group) >= times.DownAfter:
 		done.Result = coordinator.ResultCancelled
 		done.Cause.Silent = true
 	case k.purpose == awaitsTurn: // behind others that wait at the leader

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"sync"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -15,16 +16,6 @@ import (
 // those go only to the shards that need them, and begin later while answers are late. And a
 // transaction sends none while its first read is under way: if that takes seconds, it may run
 // again.
-
-const (
-	// remindEvery is the time between two reminders, or more if the loop sleeps.
-	remindEvery = 500 * wire.Millisecond
-	// forgottenAfter is for how long after its last read a snapshot or a transaction counts as
-	// open, if the client cannot tell.
-	forgottenAfter = 30 * wire.Second
-	// needStep is the difference of times up to which readers share an entry.
-	needStep = 100 * wire.Millisecond
-)
 
 // Shards is a set of shards. With more than 64 it may include others, which costs only messages.
 type Shards uint64
@@ -61,7 +52,7 @@ type readers struct {
 // count adds to the readers with the need of one, and records its last read.
 func (all *needs) count(one *Reader, add int) {
 	of := one.need
-	if step := txn.Timestamp(needStep); of.at > step {
+	if step := txn.Timestamp(times.NeedStep); of.at > step {
 		of.at -= of.at % step
 	}
 	all.mu.Lock()
@@ -98,9 +89,9 @@ func (all *needs) due(now wire.Time, congestion wire.Duration) (m reminder) {
 	defer all.mu.Unlock()
 	for of, r := range all.readers {
 		switch {
-		case !of.bounded && now.Sub(r.last) >= forgottenAfter:
+		case !of.bounded && now.Sub(r.last) >= times.ReaderForgotten:
 			delete(all.readers, of)
-		case now.Sub(r.first) < remindEvery:
+		case now.Sub(r.first) < times.KeepVersionsEvery:
 		case of.at != 0:
 			m.at = min(cmp.Or(m.at, of.at), of.at)
 			m.to |= r.shards
@@ -109,7 +100,7 @@ func (all *needs) due(now wire.Time, congestion wire.Duration) (m reminder) {
 			m.to |= r.shards
 		}
 	}
-	if m.at == 0 && m.age < remindEvery+congestion/4 {
+	if m.at == 0 && m.age < times.KeepVersionsEvery+congestion/4 {
 		return reminder{}
 	}
 	return m
@@ -120,7 +111,7 @@ func (c *Conn) remindOfReaders(now wire.Time) {
 	if now < c.needs.remindAt {
 		return
 	}
-	c.needs.remindAt = now.Add(remindEvery)
+	c.needs.remindAt = now.Add(times.KeepVersionsEvery)
 	if m := c.needs.due(now, c.coord.Congestion()); m.to != 0 {
 		c.coord.KeepVersionsAt(m.to.has, m.at, m.age)
 	}
@@ -150,7 +141,7 @@ func (c *Conn) KeepVersions(r *Reader, at txn.Timestamp, shards Shards) {
 		r.counted, r.readAt = true, now
 		r.need = need{at: at, bounded: r.Bounded}
 		if at == 0 {
-			r.need.since = now - now%wire.Time(needStep)
+			r.need.since = now - now%wire.Time(times.NeedStep)
 		}
 		c.needs.count(r, 1)
 	case !r.Bounded, grows:

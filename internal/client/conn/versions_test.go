@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -23,7 +24,7 @@ func wrongReminders() string {
 		all, got := needs{readers: map[need]readers{}}, ""
 		all.count(&Reader{need: row.need, readAt: began, shards: AllShards}, 1)
 		for look := range wire.Duration(len(row.want)) {
-			if all.due(began.Add(look*remindEvery), row.congestion).to == 0 {
+			if all.due(began.Add(look*times.KeepVersionsEvery), row.congestion).to == 0 {
 				got += "-"
 			} else {
 				got += "r"

@@ -3,6 +3,7 @@ package conn
 import (
 	"math"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
@@ -11,10 +12,8 @@ const (
 	// WindowCalls is the window of a lane of small calls. More would only wait at the shard, where
 	// they take memory and hold locks.
 	WindowCalls = 1024
-	// slowCall is longer than a small call takes that waits for nothing.
-	slowCall = 100 * wire.Millisecond
 	// unitTime is how long a unit takes on the slowest link that is worth a window.
-	unitTime = 16 * wire.Millisecond
+	unitTime = 1000 * times.PerByte
 	// growth is the part by which a window grows in a round trip.
 	growth = 4
 	// overdueWindows bounds the overdue calls of a lane, as a multiple of its largest window.
@@ -42,13 +41,13 @@ func boundsOf(t traits) bounds {
 	case t.purpose == awaitsChanges: // what the smallest leader keeps
 		return bounds{4096, 4096, 4096, never, never}
 	case t.size == small, t.size == medium && t.class == coordinator.ClassRead:
-		return bounds{WindowCalls, WindowCalls, WindowCalls, never, slowCall}
-	case t.size == wide: // shards leave their locks to a live coordinator for longer than the delay
-		return bounds{32, 128, 4096, 400 * wire.Millisecond, 2 * wire.Second}
+		return bounds{WindowCalls, WindowCalls, WindowCalls, never, times.SlowCall}
+	case t.size == wide:
+		return bounds{32, 128, 4096, times.WideDelay, times.CallOverdue}
 	case t.size == medium:
-		return bounds{32, 256, 2048, slowCall, 2 * wire.Second}
+		return bounds{32, 256, 2048, times.SlowCall, times.CallOverdue}
 	}
-	return bounds{32, 256, 8192, slowCall, 2 * wire.Second}
+	return bounds{32, 256, 8192, times.SlowCall, times.CallOverdue}
 }
 
 // window bounds the cost of the calls that are under way in a lane. They fill the queues of the
@@ -103,7 +102,7 @@ func (w *window) leave(now wire.Time, k *Call) {
 func (w *window) isOverdue(now wire.Time, k *Call) bool {
 	took := now.Sub(k.started)
 	if k.started < w.overtaker && w.bounds.overdue != never {
-		return took >= slowCall
+		return took >= times.SlowCall
 	}
 	return took >= w.bounds.overdue+wire.Duration(k.cost-1)*unitTime
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
@@ -52,7 +53,7 @@ var windowScenarios = map[string]func() string{
 	"window-never-shrinks": func() string { return wantCalls(rounds(4, slower), 3) },
 	"window-cut-for-each":  func() string { return wantCalls(rounds(3, slower), 5) },
 	"window-never-grows": func() string {
-		return wantCalls(rounds(60, func(int) wire.Duration { return slowCall }), wideBounds.most/16)
+		return wantCalls(rounds(60, func(int) wire.Duration { return times.SlowCall }), wideBounds.most/16)
 	},
 	"distance-is-load": func() string { return wantCalls(rounds(80, farther), wideBounds.most/16) },
 	"overtaken-calls-stay": func() string {

@@ -15,12 +15,9 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
-
-// stragglerWait is how much longer than the first shard the others may take to be read. An election
-// takes a fraction of it.
-const stragglerWait = 2 * time.Second
 
 // ShardsError names the shards that were not read or written.
 type ShardsError struct {
@@ -62,7 +59,7 @@ type Reader struct {
 func NewReader(c *client.Client) *Reader { return newReader(link.Client(c)) }
 
 func newReader(c link.Users) *Reader {
-	return &Reader{cluster: c, patience: stragglerWait}
+	return &Reader{cluster: c, patience: times.LeaderWait}
 }
 
 // Read is [Reader.Read] for one time.

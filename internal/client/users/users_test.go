@@ -13,6 +13,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -132,7 +133,7 @@ var scenarios = []struct {
 		begin := time.Now()
 		table, err := newReader(f).Read(ctx)
 		named := errors.Is(err, client.ErrUnavailable) && !errors.Is(err, context.Canceled) && strings.Contains(err.Error(), "1 of 3 shards failed (shard 2)")
-		return unless(named && table.Len() == 1 && time.Since(begin) == stragglerWait, err, table.Len(), time.Since(begin))
+		return unless(named && table.Len() == 1 && time.Since(begin) == times.LeaderWait, err, table.Len(), time.Since(begin))
 	}},
 	{"a write repairs what shards lack", "write-repairs-nothing", func(ctx context.Context, f *fake) string {
 		f.tables[0] = f.tables[0].Merge(many(500)...)
@@ -158,7 +159,7 @@ var scenarios = []struct {
 		return unless(ok && e.Reached == 2 && strings.Contains(err.Error(), "(shard 0)") && f.tables[1].Len() == 1, err, f.tables[1].Len())
 	}},
 	{"a silent shard does not use up a short time limit", "straggler-takes-all-time", func(ctx context.Context, f *fake) string {
-		ctx, cancel := context.WithTimeout(ctx, stragglerWait/2)
+		ctx, cancel := context.WithTimeout(ctx, times.LeaderWait/2)
 		defer cancel()
 		f.refuses[0] = client.ErrUnavailable
 		err := write(ctx, f, []rights.Record{revoked(user(1))})

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"github.com/anodekv/anode/internal/txn/duty"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -14,13 +15,6 @@ import (
 // commands has arrived for RecoverAfter. One that has nothing to send repeats a question.
 //
 // A coordinator that runs may still be cut off from another participant, so its time is limited.
-
-const (
-	// patienceFactor is for how many times RecoverAfter a coordinator that is heard may hold locks
-	// at a shard where requests wait for locks. calmFactor is the same at any other shard.
-	patienceFactor = 4
-	calmFactor     = 16
-)
 
 // SetStrain sets how much later than usual messages may come because the machines are busy. A
 // coordinator may be silent for that much longer.
@@ -130,7 +124,7 @@ func (all *coordinators) harmed(since wire.Time) bool { return all.contended >= 
 // patience returns for how many times RecoverAfter locks that were taken at a time may be held.
 func (all *coordinators) patience(since wire.Time) wire.Duration {
 	if all.harmed(since) {
-		return patienceFactor
+		return times.PatienceFactor
 	}
-	return calmFactor
+	return times.CalmFactor
 }

@@ -113,7 +113,7 @@ func (r *Recovery) updateDebts(now wire.Time, result *participant.Result) {
 	}
 	// No coordinator can delay the inquiry for longer while others wait. Beyond it, an outage is to
 	// blame.
-	if r.coordinators.harmed(h.Since) && now.Sub(h.Since) <= (patienceFactor+2)*r.Silence()+times.PromptRecovery {
+	if r.coordinators.harmed(h.Since) && now.Sub(h.Since) <= (times.PatienceFactor+2)*r.Silence()+times.PromptRecovery {
 		r.debts.judge(result.ID.Client, false)
 		r.debts.add(now, h, float64(r.cfg.RecoverAfter)/float64(r.Silence()))
 	}

@@ -2,6 +2,7 @@ package share
 
 import (
 	"github.com/anodekv/anode/internal/paxos/rtt"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -11,8 +12,6 @@ import (
 const (
 	// busyCallers is the number of callers from which on a client is busy.
 	busyCallers = 8
-	// minPeriod is the shortest period of a load.
-	minPeriod = 100 * wire.Microsecond
 	// defaultMaxConflicts is the default of [Config.MaxConflicts].
 	defaultMaxConflicts = 0.05
 )
@@ -91,7 +90,7 @@ func (l *load) maxParts() int {
 
 // advance begins new periods.
 func (l *load) advance(now wire.Time) {
-	length := max(minPeriod, 2*l.roundTrip.Smoothed())
+	length := max(times.LeastLoadPeriod, 2*l.roundTrip.Smoothed())
 	switch {
 	case now < l.endsAt:
 	case now < l.endsAt.Add(length):

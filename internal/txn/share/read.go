@@ -3,6 +3,7 @@ package share
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -24,8 +25,6 @@ const (
 	answerOverhead = wire.HeaderSize + 48
 	// maxAnswerBytes leaves room for values that are larger than expected.
 	maxAnswerBytes = txn.MaxSharedBytes * 7 / 8
-	// overdueAfter is by how much the answer to a batch may exceed the round trip.
-	overdueAfter = 10 * wire.Millisecond
 )
 
 // reader is the state of shared reads.
@@ -217,7 +216,7 @@ func (c *Coordinator) separateReads(b *batch) (n uint64) {
 }
 
 func (c *Coordinator) overdueAt(b *batch) wire.Time {
-	return b.checked.Add(c.load.roundTrip.Smoothed() + c.load.roundTrip.Timeout(overdueAfter))
+	return b.checked.Add(c.load.roundTrip.Smoothed() + c.load.roundTrip.Timeout(times.BatchOverdue))
 }
 
 // separateOverdue gives up the late batches that may wait for a lock, or whose callers have left.

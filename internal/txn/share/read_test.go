@@ -3,6 +3,7 @@ package share
 import (
 	"strings"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -139,8 +140,8 @@ func lateBatchesAreGivenUp() {
 	p.settle()
 	p.expect(0, free, waits)
 	due, _ := p.NextDeadline()
-	expect(due.Sub(c.now) <= overdueAfter+2*trip, "the next deadline is in %d ns", due.Sub(c.now))
-	c.wait(overdueAfter + 2*trip)
+	expect(due.Sub(c.now) <= times.BatchOverdue+2*trip, "the next deadline is in %d ns", due.Sub(c.now))
+	c.wait(times.BatchOverdue + 2*trip)
 	p.settle()
 	p.expect(coordinator.ResultValues, free)
 	p.expect(0, waits)
@@ -157,11 +158,11 @@ func slowShardsKeepTheirBatches() {
 	tokens := []uint64{p.read(true, c.key(0, "a")), p.read(true, c.key(0, "b"))}
 	left := []uint64{p.read(false, c.key(0, "a")), p.read(false, c.key(0, "b"))}
 	p.turn()
-	c.wait(overdueAfter + 2*trip)
+	c.wait(times.BatchOverdue + 2*trip)
 	expect(p.Shared().Overdue == 0, "%d reads were sent again alone", p.Shared().Overdue)
 	p.Cancel(c.now, left[0])
 	p.Cancel(c.now, left[1])
-	c.wait(overdueAfter + 2*trip)
+	c.wait(times.BatchOverdue + 2*trip)
 	expect(len(p.batches) == 1, "%d batches are under way", len(p.batches))
 	p.settle()
 	p.expect(coordinator.ResultValues, tokens...)

@@ -1,6 +1,9 @@
 package short
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"github.com/anodekv/anode/internal/txn/client/times"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // windowCalls is how many calls a window of a [Distance] has at least, so that a client with few
 // calls can show steady times, too.
@@ -62,7 +65,7 @@ func (f *fastest) add(took, saves wire.Duration) {
 }
 
 // isFar reports whether calls take long without any queue.
-func (f *fastest) isFar() bool { return f.lead == steadyCalls && f.took >= farTrip }
+func (f *fastest) isFar() bool { return f.lead == steadyCalls && f.took >= times.FarTrip }
 
 // aboutAsFast returns how long a call may take, on either way, that waits no more than another one.
 func aboutAsFast(other, saves wire.Duration) wire.Duration {

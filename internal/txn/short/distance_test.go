@@ -7,7 +7,7 @@ import (
 )
 
 func distanceFollowsTheNetwork() string {
-	type times = []wire.Duration
+	type all = []wire.Duration
 	var shard Distance
 	var now wire.Time
 	r := Rule{Reads: true}
@@ -15,17 +15,17 @@ func distanceFollowsTheNetwork() string {
 		name  string
 		calls int
 		every wire.Duration
-		took  times // in turn, each for several calls
+		took  all // in turn, each for several calls
 		want  wire.Duration
 		short bool
 	}{
-		{"a near leader", 10, ms, times{ms}, ms, true},
-		{"a burst", 1000, 0, times{20 * ms}, ms, false},
-		{"a queue", 1000, 20 * ms, times{10 * ms, 20 * ms, 30 * ms}, ms, false},
-		{"a far leader", 100, 50 * ms, times{50 * ms}, 50 * ms, true},
-		{"one fast call", 1, 50 * ms, times{ms}, ms, true},
-		{"the far leader again", 100, 50 * ms, times{50 * ms}, 50 * ms, true},
-		{"rare calls on a longer route", 50, 60 * wire.Second, times{90 * ms}, 90 * ms, true},
+		{"a near leader", 10, ms, all{ms}, ms, true},
+		{"a burst", 1000, 0, all{20 * ms}, ms, false},
+		{"a queue", 1000, 20 * ms, all{10 * ms, 20 * ms, 30 * ms}, ms, false},
+		{"a far leader", 100, 50 * ms, all{50 * ms}, 50 * ms, true},
+		{"one fast call", 1, 50 * ms, all{ms}, ms, true},
+		{"the far leader again", 100, 50 * ms, all{50 * ms}, 50 * ms, true},
+		{"rare calls on a longer route", 50, 60 * wire.Second, all{90 * ms}, 90 * ms, true},
 	} {
 		for i := range step.calls {
 			now = now.Add(step.every)

@@ -4,15 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
-)
-
-const (
-	// Patience is by how much a follower may be later than its distance explains. A leader gives
-	// its followers as much.
-	Patience = 4 * wire.Millisecond
-	// allEvery is how often a question goes to all followers, to learn which are the fastest.
-	allEvery = 100 * wire.Millisecond
 )
 
 // Followers is what one client has asked the followers of one group, and what they have answered.
@@ -70,7 +63,7 @@ func (fs *Followers) Ask(now wire.Time, within wire.Duration, to []wire.ReplicaI
 	}
 	switch enough = fit >= wire.MaxFailures(m.Size); {
 	case all:
-		fs.allAt = now.Add(allEvery)
+		fs.allAt = now.Add(times.AskAllEvery)
 	case enough:
 		slices.SortFunc(to, func(a, b wire.ReplicaID) int {
 			x, y := &fs.each[a], &fs.each[b]

@@ -3,6 +3,7 @@ package short
 import (
 	"cmp"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -21,9 +22,8 @@ const (
 	// chooses the long way. So the first two calls decide, and later a few lost packets or lucky
 	// calls change nothing.
 	minQueued, maxQueued = -2, 10
-	// A time of farTrip or more is distance, unless it varies. A difference matters if it is one of
-	// farTrips in the time of a call.
-	farTrip, farTrips = 500 * wire.Microsecond, 11
+	// A difference matters if it is one of farTrips in the time of a call.
+	farTrips = 11
 	// tripWindow is for how long a Trip or a Distance remembers a sample at least.
 	tripWindow = 2 * wire.Second
 )
@@ -68,7 +68,7 @@ func (r *Rule) distanceTo(shard *Distance) *Distance {
 // Within returns how long a follower of a shard may take: less than a read takes that falls back.
 func (r *Rule) Within(shard *Distance, saves wire.Duration) wire.Duration {
 	to := r.distanceTo(shard)
-	return max(r.limit(to, saves)/2, to.known.took) + Patience
+	return max(r.limit(to, saves)/2, to.known.took) + times.FollowerPatience
 }
 
 // Took records a commit, on either way.
@@ -111,10 +111,10 @@ func (r *Rule) Failed() {
 // Proposed records after which times the caller of a proposal had its answer, and the logs gave
 // theirs. If they were nearly as fast, the time went to processors, or a follower is silent.
 func (r *Rule) Proposed(answered, logged wire.Duration) {
-	if saved := logged - answered; saved >= farTrip && farTrips*saved >= logged {
+	if saved := logged - answered; saved >= times.FarTrip && farTrips*saved >= logged {
 		return
 	}
-	if r.Trips == 0 && logged < farTrip {
+	if r.Trips == 0 && logged < times.FarTrip {
 		r.nearby.proposed(answered)
 	}
 	if 4*logged < 5*answered {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -80,7 +81,7 @@ func theFastestAreAsked() string {
 		{10 * ms, ids{1}, true, [3]wire.Duration{}, 0},
 		{10 * ms, ids{2}, true, [3]wire.Duration{2: ms}, 1},
 		{10 * ms, nil, false, [3]wire.Duration{}, 0},
-		{allEvery, ids{1, 2}, false, [3]wire.Duration{1: ms}, 0},
+		{times.AskAllEvery, ids{1, 2}, false, [3]wire.Duration{1: ms}, 0},
 		{10 * ms, ids{1}, true, [3]wire.Duration{}, 0},
 	} {
 		now = now.Add(step.pause)

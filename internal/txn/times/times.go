@@ -83,6 +83,9 @@ const (
 	ContendedTime = 100 * wire.Millisecond
 	// MaxQueueTime is the wait after which a read is answered without a reservation.
 	MaxQueueTime = wire.Second
+	// LeastTurnSilence is for how long a leader keeps the turn of a silent client at least, however
+	// short its transaction timeout is. Clients do not know that setting.
+	LeastTurnSilence = DefaultRecoverAfter
 	// MaxAge bounds the age that a client can state for a transaction.
 	MaxAge = 60 * wire.Second
 )
@@ -92,6 +95,10 @@ const (
 	// PromptRecovery is the time in which transaction recovery settles a transaction if it reaches
 	// all participants. If it takes longer, the client is not to blame.
 	PromptRecovery = 100 * wire.Millisecond
+	// PatienceFactor is for how many times RecoverAfter a coordinator that is heard may hold locks
+	// at a shard where requests wait for locks. CalmFactor is the same at any other shard.
+	PatienceFactor = 4
+	CalmFactor     = 16
 	// MaxDebt is the debt that a host may have: the locks of four clients that crash one after the
 	// other.
 	MaxDebt = 4 * DefaultRecoverAfter
@@ -126,6 +133,8 @@ const (
 	CollectInterval = 100 * wire.Millisecond
 	// CollectTimeout is when a Collect that was not applied counts as lost.
 	CollectTimeout = wire.Second
+	// GraceDivisor is the divisor of the retention for which versions stay after they were needed.
+	GraceDivisor = 10
 	// WantedTime is for how long old versions make room for a write that was refused.
 	WantedTime = wire.Second
 )

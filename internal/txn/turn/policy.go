@@ -1,6 +1,7 @@
 package turn
 
 import (
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -8,9 +9,8 @@ const (
 	// optimisticRetries is how often a small transaction tries again without a turn. That is cheap,
 	// and most conflicts are accidents.
 	optimisticRetries = 1
-	// A turn lasts lengthFactor times as long as the longest run, and leastLength more.
+	// A turn lasts lengthFactor times as long as the longest run, and a margin more.
 	lengthFactor = 2
-	leastLength  = 50 * wire.Millisecond
 )
 
 // Run describes a run of a transaction that has met a conflict.
@@ -69,4 +69,6 @@ func (p *Policy) Lost(run Run) Step {
 }
 
 // Length returns for how long the next run may keep its turn.
-func (p *Policy) Length() wire.Duration { return min(lengthFactor*p.longest+leastLength, MaxLength) }
+func (p *Policy) Length() wire.Duration {
+	return min(lengthFactor*p.longest+times.TurnMargin, MaxLength)
+}

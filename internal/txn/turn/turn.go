@@ -26,11 +26,6 @@ import (
 // MaxLength bounds the time for which a transaction runs in its turn.
 const MaxLength = 5 * wire.Second
 
-// LeastSilence is for how long a leader keeps the turn of a silent client at least, however short
-// its transaction timeout is. Clients do not know that setting. They renew a turn three times in
-// this time.
-const LeastSilence = 250 * wire.Millisecond
-
 // Purpose says what a [txn.ReadRequest] without keys is for.
 type Purpose = uint8
 

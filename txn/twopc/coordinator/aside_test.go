@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -40,7 +41,7 @@ func returnAlone(t *testing.T) string {
 	o := newOutage(t, feature.Whole)
 	o.loses = func(*packet) bool { return true }
 	o.write("stuck", 0, 1)
-	o.pass(stuckAfter)
+	o.pass(times.StuckAfter)
 	o.loses = func(p *packet) bool { return p.target.Group == 0 }
 	failed := 0
 	for range 3 * outageLimit {
@@ -76,7 +77,7 @@ func lastShardDown(p *packet) bool { return p.target.Group == 2 }
 
 // goOn waits until all transactions are stuck. Then it writes to shard 0, far beyond the limits.
 func (o outage) goOn() string {
-	o.pass(stuckAfter)
+	o.pass(times.StuckAfter)
 	for i := range 3 * outageLimit {
 		room := o.client.c.HasRoom(o.now, ClassWrite)
 		if done := o.write("later", 0); !room || done.Result != ResultCommitted {
@@ -111,7 +112,7 @@ func exceedSpan(t *testing.T) string {
 	o.loses, c.cfg.MaxOpen, c.cfg.MaxSpan = func(*packet) bool { return true }, 1, 1
 	for shard := range 3 {
 		o.write("stuck", shard)
-		o.pass(stuckAfter)
+		o.pass(times.StuckAfter)
 	}
 	if c.Unfinished() != 2 {
 		return fmt.Sprintf("%d unfinished", c.Unfinished())
@@ -156,7 +157,7 @@ func repeatVote(t *testing.T) string {
 	o.arrive(packet{asker: bankAddr(0, o.client.incarnation+1), kind: wire.KindRead, body: enc(&txn.ReadRequest{Nonce: 1, Keys: [][]byte{key}})})
 	o.pass(20 * wire.Millisecond)
 	o.loses = lastShardDown
-	o.pass(stuckAfter)
+	o.pass(times.StuckAfter)
 	for range outageLimit + 1 { // both are set aside together
 		o.write("elsewhere", 1)
 	}
@@ -226,7 +227,7 @@ func playOutage(t *testing.T, level wire.Level, stuck, later []int, packets int)
 		return packets < 0
 	}
 	first := o.write("stuck", stuck...)
-	o.pass(stuckAfter + wire.Second)
+	o.pass(times.StuckAfter + wire.Second)
 	for i := range 3 * outageLimit {
 		if done := o.write("later", later...); done.Result != ResultCommitted && (level >= feature.Whole || len(stuck) == 1) {
 			return fmt.Sprintf("write %d: %v, %v", i, done.Result, done.Cause)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -101,7 +102,7 @@ func (c *Coordinator) newOperation(now wire.Time, token uint64, parts []Part, de
 	}
 	full := func() bool { return len(c.unfinished)+c.awaitingSession >= c.limitFor(deletesOnly).open }
 	if full() {
-		c.setAside(now, stuckAfter, t.needs)
+		c.setAside(now, times.StuckAfter, t.needs)
 		if full() {
 			c.complete(Completion{Token: token, Result: ResultOverloaded, Cause: c.Obstacle()})
 			return nil
@@ -190,7 +191,7 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 		return
 	}
 	if t.tooFarAhead(c) {
-		c.setAside(now, stuckAfter, t.needs)
+		c.setAside(now, times.StuckAfter, t.needs)
 		if t.tooFarAhead(c) {
 			c.abandon(t, ResultOverloaded, c.Obstacle())
 			return
@@ -217,7 +218,7 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	t.enter(stageVoting)
 	t.begun = now
 	if len(t.participants) > 1 && c.remindAt == 0 {
-		c.remindAt = now.Add(remindEvery + c.Congestion())
+		c.remindAt = now.Add(times.SignOfLife + c.Congestion())
 	}
 	if early {
 		c.stats.Proposed++

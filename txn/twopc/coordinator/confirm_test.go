@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -46,7 +47,7 @@ func TestNoAnswerIsUsedUnconfirmed(t *testing.T) {
 		if i%2 == 0 {
 			c.Step(0, Target{Replica: 2}, wire.KindConfirmed, question)
 		} else {
-			c.Tick(wire.Time(offer.Saves + short.Patience))
+			c.Tick(wire.Time(offer.Saves + times.FollowerPatience))
 			if again := c.Ready().Send; len(again) != 1 || again[0].To.Replica != 0 || bytes.Equal(again[0].Body, first) {
 				t.Fatalf("case %d: the next copy is %+v", i, again)
 			}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
@@ -72,7 +73,7 @@ type Config struct {
 
 func (cfg *Config) setDefaults() {
 	cfg.First = max(cfg.First, 1)
-	cfg.SessionIdle = cmp.Or(cfg.SessionIdle, defaultSessionIdle)
+	cfg.SessionIdle = cmp.Or(cfg.SessionIdle, times.SessionIdle)
 	cfg.MaxOpen = cmp.Or(cfg.MaxOpen, defaultMaxOpen)
 	cfg.MaxSpan = cmp.Or(cfg.MaxSpan, defaultMaxSpan)
 	cfg.MaxRecords = cmp.Or(cfg.MaxRecords, defaultMaxRecords)

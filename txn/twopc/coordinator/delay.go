@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -19,9 +20,6 @@ import (
 //   - this client reads a key that the transaction writes, or
 //   - no caller is left, because the program may end then.
 
-// maxCommitDelay bounds how long a Commit waits for a later request.
-const maxCommitDelay = 300 * wire.Microsecond
-
 // mayDelay reports whether the Commits of a committed transaction may wait. A client that asks for
 // early decisions does not delay them, because a proposal shares its datagram with nothing.
 func (c *Coordinator) mayDelay(t *transaction) bool {
@@ -35,7 +33,7 @@ func (c *Coordinator) delayCommits(now wire.Time, t *transaction) {
 		p := &t.participants[i]
 		g := p.group
 		if len(g.delayed) == 0 {
-			g.delayedUntil = now.Add(maxCommitDelay)
+			g.delayedUntil = now.Add(times.MaxCommitDelay)
 			c.delaying = append(c.delaying, g)
 		}
 		g.delayed = append(g.delayed, p)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -27,7 +28,7 @@ func wronglyDelayed(t *testing.T) string {
 		do      func()
 		want    []wire.Kind
 	}{
-		{"nothing", false, func() { c.Tick(wire.Time(maxCommitDelay - 1)) }, nil},
+		{"nothing", false, func() { c.Tick(wire.Time(times.MaxCommitDelay - 1)) }, nil},
 		{"the deadline", false, func() { due, _ := c.NextDeadline(); c.Tick(due) }, []wire.Kind{commit, commit}},
 		{"a later write", false, func() { c.Commit(0, 2, putWork(keys[0])) }, []wire.Kind{commit, wire.KindSubmit}},
 		{"a read of another key", false, func() { read(2, "other") }, []wire.Kind{wire.KindRead}},
@@ -35,7 +36,7 @@ func wronglyDelayed(t *testing.T) string {
 		{"a request that has waited before", true, func() {}, []wire.Kind{wire.KindRead, commit}},
 		{"a request that begins to wait", false, func() { voteOf(c, 1, true) }, []wire.Kind{commit}},
 		{"the end of the last call", false, func() { c.Cancel(0, otherCaller) }, []wire.Kind{commit, commit}},
-		{"transaction recovery", false, func() { answerAll(c, 4, txn.StatusCommitted); c.Tick(wire.Time(maxCommitDelay)) }, nil},
+		{"transaction recovery", false, func() { answerAll(c, 4, txn.StatusCommitted); c.Tick(wire.Time(times.MaxCommitDelay)) }, nil},
 	} {
 		c, keys = early(t)
 		c.groups[0].repliesEarly = false
@@ -88,7 +89,7 @@ func TestLocksAreNotHeldWhileAParticipantIsOverloaded(t *testing.T) {
 	c.Commit(0, 1, putWork(keys...))
 	voteOf(c, 0, false)
 	c.Ready()
-	id, late := txn.ID{Client: 0xc, Seq: 4}, wire.Time(maxOverloadedWait)
+	id, late := txn.ID{Client: 0xc, Seq: 4}, wire.Time(times.MaxOverloadedWait)
 	refusal := enc(&txn.Refusal{Kind: wire.KindPrepare, ID: id, Reason: txn.ReasonOverloaded})
 	c.Step(late-1, Target{Group: 1}, wire.KindRefusal, refusal)
 	if r := c.Ready(); len(r.Send) > 0 {
@@ -111,7 +112,7 @@ func TestALateVoteDoesNotWaitForAnOverloadedParticipant(t *testing.T) {
 	c.Ready()
 	id := txn.ID{Client: 0xc, Seq: 4}
 	c.Step(0, Target{Group: 1}, wire.KindRefusal, enc(&txn.Refusal{Kind: wire.KindPrepare, ID: id, Reason: txn.ReasonOverloaded}))
-	c.Step(wire.Time(maxOverloadedWait), Target{}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: txn.StatusYes}))
+	c.Step(wire.Time(times.MaxOverloadedWait), Target{}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: txn.StatusYes}))
 	if r := c.Ready(); !slices.Equal(sentKinds(&r), []wire.Kind{wire.KindResolve}) {
 		t.Errorf("sent %v", sentKinds(&r))
 	}

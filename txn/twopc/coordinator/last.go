@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -83,7 +84,7 @@ func (t *transaction) offerLast(now wire.Time, c *Coordinator) {
 	if !t.lastIsNext() {
 		return
 	}
-	t.probeLast(now, c, lateAfter+2*t.last.group.fastestAcross.took) // the other votes took time
+	t.probeLast(now, c, times.LateAfter+2*t.last.group.fastestAcross.took) // the other votes took time
 	if t.probe == nil {
 		t.sendLast(now, c)
 	}
@@ -147,5 +148,5 @@ func (t *transaction) isLate(now wire.Time) bool {
 	for i := range t.participants {
 		usual = max(usual, t.participants[i].group.fastestAcross.took)
 	}
-	return now.Sub(t.begun) >= lateAfter+2*usual
+	return now.Sub(t.begun) >= times.LateAfter+2*usual
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -127,11 +128,11 @@ var lastScenarios = []lastScenario{
 	{"so does a stuck one, and the mark then passes it", "stuck-last-blocks-mark", func(c *hotClient) {
 		c.cfg.MaxRecords = 1
 		c.begins()
-		c.MakeRoom(wire.Time(lateAfter), ClassWrite, []wire.GroupID{2})
+		c.MakeRoom(wire.Time(times.LateAfter), ClassWrite, []wire.GroupID{2})
 		c.does("Resolve 2")
 		c.hear(txn.TxnReply{Status: txn.StatusRefused}, 2)
-		c.MakeRoom(wire.Time(lateAfter), ClassWrite, []wire.GroupID{2})
-		c.Commit(wire.Time(lateAfter), 3, putWork(c.keys[2]))
+		c.MakeRoom(wire.Time(times.LateAfter), ClassWrite, []wire.GroupID{2})
+		c.Commit(wire.Time(times.LateAfter), 3, putWork(c.keys[2]))
 		c.does("conflict, Abort 0, Abort 1, Propose 2")
 	}},
 }

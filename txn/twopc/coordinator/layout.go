@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -16,16 +17,8 @@ import (
 // no owner for a key, the operation is suspended: it has no effect, and ends with [ResultMoved]
 // when there is another layout. Meanwhile the coordinator lets its owner ask for the directory.
 
-const (
-	// nobody stands for the owner of a key that has none in the layout. It sorts after all groups.
-	nobody = wire.GroupID(math.MaxUint32)
-	// The pause between two questions for the directory grows by a quarter, from firstAskPause to
-	// maxAskPause. So news comes at most a quarter later than it could.
-	firstAskPause, maxAskPause = wire.Millisecond, 200 * wire.Millisecond
-	// maxSuspended is how long operations wait for news. None may come: a power cut can take the
-	// entry because of which a leader has refused them.
-	maxSuspended = 200 * wire.Millisecond
-)
+// nobody stands for the owner of a key that has none in the layout. It sorts after all groups.
+const nobody = wire.GroupID(math.MaxUint32)
 
 // noOwner is the cause of an operation for which the layout lacks an owner.
 var noOwner = Cause{Group: nobody, Detail: "hash slots are moving, and no shard has taken them yet: see `anode status`"}
@@ -147,7 +140,7 @@ func (m *moves) await(now wire.Time) {
 	if m.resumeAt != 0 {
 		return
 	}
-	if m.resumeAt = now.Add(maxSuspended); now.Sub(m.askAt) > maxSuspended {
+	if m.resumeAt = now.Add(times.MaxSuspended); now.Sub(m.askAt) > times.MaxSuspended {
 		m.pause, m.askAt = 0, now
 	}
 }
@@ -196,7 +189,7 @@ func (c *Coordinator) tickMoves(now wire.Time) {
 		return
 	}
 	if now >= m.askAt {
-		m.pause = min(max(m.pause+m.pause/4, firstAskPause), maxAskPause)
+		m.pause = min(max(m.pause+m.pause/4, times.FirstLayoutPause), times.AskAfter)
 		m.ask, m.askAt = true, now.Add(m.pause)
 	}
 	if now >= m.resumeAt {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -119,7 +120,7 @@ var moveScenarios = []struct {
 		m.expect("Read1 ask")
 		m.now, _ = m.NextDeadline()
 		m.expect("ask")
-		m.now = wire.Time(maxSuspended)
+		m.now = wire.Time(times.MaxSuspended)
 		m.expect("ask 1:moved 2:moved")
 		m.Commit(m.now, 3, putWork(m.leaves))
 		m.expect("Submit1")

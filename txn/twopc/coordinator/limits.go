@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -11,9 +12,6 @@ import (
 
 // Defaults of a [Config].
 const (
-	// defaultSessionIdle is far below the age at which shards expire sessions. So a transaction
-	// hardly ever meets an expired session, which would make its outcome unknown.
-	defaultSessionIdle = 30 * wire.Second
 	// defaultMaxOpen bounds the waiting callers and the unfinished transactions.
 	defaultMaxOpen = 4096
 	// defaultMaxSpan bounds how far sequence numbers run ahead of the low-water mark. The client
@@ -28,21 +26,6 @@ const (
 // reserve is how far transactions that only delete may exceed the limits of this client. Somebody
 // who deletes wants to free what is exhausted.
 const reserve = 64
-
-// maxOverloadedWait is how long a transaction holds locks while a participant refuses it as
-// overloaded. The next copy is refused well before transaction recovery begins.
-const maxOverloadedWait = 40 * wire.Millisecond
-
-// entryTime is how much later a large transaction is sent again, for each of its entries. A copy
-// would keep the leader from the original.
-const entryTime = 5 * wire.Millisecond / 1000
-
-// stuckAfter is much longer than a transaction takes, even with a change of leader under load.
-const stuckAfter = 3 * wire.Second
-
-// lateAfter is the time after which a transaction is set aside if others need its room, and
-// withdrawn if others need its keys. A lost request has been retransmitted twice by then.
-const lateAfter = 100 * wire.Millisecond
 
 // maxOutcomes bounds the outcomes that are kept of transactions whose callers did not get them.
 const maxOutcomes = 1024
@@ -102,7 +85,7 @@ func (c *Coordinator) HasRoom(now wire.Time, class Class) bool {
 	switch {
 	case len(c.operations) >= limit.callers:
 		return false
-	case class == ClassRead, c.launched.stuck(now, stuckAfter):
+	case class == ClassRead, c.launched.stuck(now, times.StuckAfter):
 		return true
 	case len(c.unfinished)+unsent >= limit.open, c.nextSeq-c.lowWaterMark()+uint64(unsent) >= uint64(limit.span):
 		return false
@@ -140,7 +123,7 @@ func (c *Coordinator) MakeRoom(now wire.Time, class Class, groups []wire.GroupID
 	if _, full := limit.reached(c, groups); !full {
 		return 0, true
 	}
-	blocker := c.setAside(now, lateAfter, func(g wire.GroupID) bool { return slices.Contains(groups, g) })
+	blocker := c.setAside(now, times.LateAfter, func(g wire.GroupID) bool { return slices.Contains(groups, g) })
 	at, full := limit.reached(c, groups)
 	if full && blocker != nil {
 		return blocker.group.id, blocker.group.route.Lost()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -28,9 +29,6 @@ type lookup struct {
 	answered int
 	refused  int // shards that logged a refusal, among those that have answered
 }
-
-// recoveryPause is how long to wait before asking again about a prepared transaction.
-const recoveryPause = 100 * wire.Millisecond
 
 func (c *Coordinator) startLookup(now wire.Time, token uint64, id txn.ID) {
 	groups, err := c.layout.OwnersSince(slots.All(), 1)
@@ -99,7 +97,7 @@ func (c *Coordinator) onLookup(now wire.Time, l *lookup, from Target, r *txn.Txn
 		c.endLookup(l, Completion{Result: ResultConflict, Key: r.Key, Group: from.Group})
 	case txn.StatusYes:
 		req.Cause = Cause{Group: from.Group, Status: r.Status, Detail: "its participants are about to settle it"}
-		c.sender.Postpone(now, &req.Request, recoveryPause)
+		c.sender.Postpone(now, &req.Request, times.RecoveryPause)
 	case txn.StatusRefused, txn.StatusNone:
 		c.onNoRecord(l, req, r.Status)
 	default:

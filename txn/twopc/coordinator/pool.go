@@ -3,6 +3,7 @@ package coordinator
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -122,7 +123,7 @@ func (req *request) makeRoom(work *txn.Work) {
 	const perEntry = 32 // about the most that the encoding adds
 	var size txn.Size
 	if size.Add(work); size.Entries > txn.BasicEntries {
-		req.Wait = wire.Duration(size.Entries) * entryTime
+		req.Wait = wire.Duration(size.Entries) * times.PerEntry
 	}
 	if size.KeyBytes+size.ValueBytes > maxPooledBody {
 		req.Body = wire.GetBuffer(newBody + size.Entries*perEntry + size.KeyBytes + size.ValueBytes)

@@ -3,16 +3,8 @@ package coordinator
 import (
 	"slices"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
-)
-
-const (
-	// remindEvery is about a third of the time after which a participant takes a silent coordinator
-	// for dead.
-	remindEvery = 80 * wire.Millisecond
-	// remindFor is the longest time for which participants leave a transaction to its coordinator.
-	// Later reminders would only make it write to its disks.
-	remindFor = 20 * wire.Second
 )
 
 // remind looks after the transactions that wait for votes. It withdraws those with a participant
@@ -31,7 +23,7 @@ func (c *Coordinator) remind(now wire.Time) {
 			continue
 		}
 		t.supervise(now, c)
-		if age := now.Sub(t.begun); t.stage == stageVoting && age >= remindEvery/2 && age <= remindFor {
+		if age := now.Sub(t.begun); t.stage == stageVoting && age >= times.SignOfLife/2 && age <= times.RemindFor {
 			t.showLife(now, c)
 		}
 	}
@@ -40,14 +32,14 @@ func (c *Coordinator) remind(now wire.Time) {
 // supervise withdraws a transaction if it is late, and otherwise plans the next look at it.
 func (t *transaction) supervise(now wire.Time, c *Coordinator) {
 	lateAt := t.withdrawIfLate(now, c)
-	if t.stage != stageVoting || !t.canWithdraw() && now.Sub(t.begun) > remindFor {
+	if t.stage != stageVoting || !t.canWithdraw() && now.Sub(t.begun) > times.RemindFor {
 		return
 	}
 	if c.remindAt == 0 {
-		c.remindAt = now.Add(remindEvery + c.Congestion())
+		c.remindAt = now.Add(times.SignOfLife + c.Congestion())
 	}
 	if lateAt != 0 { // those that are late at about the same time are withdrawn together
-		c.remindAt = min(c.remindAt, max(lateAt, now.Add(remindEvery/4)))
+		c.remindAt = min(c.remindAt, max(lateAt, now.Add(times.SignOfLife/4)))
 	}
 }
 

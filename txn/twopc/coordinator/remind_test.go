@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -18,7 +19,7 @@ func seemsSilent(t *testing.T) string {
 	var now, heard wire.Time
 	for now < wire.Time(2*wire.Second) {
 		now, _ = c.NextDeadline()
-		if now.Sub(heard) > remindEvery {
+		if now.Sub(heard) > times.SignOfLife {
 			return fmt.Sprintf("silent for %d ms", now.Sub(heard)/wire.Millisecond)
 		}
 		c.Tick(now)
@@ -26,7 +27,7 @@ func seemsSilent(t *testing.T) string {
 			if m.To.Group != 0 {
 				continue
 			}
-			if m.Kind != wire.KindResolve || now.Sub(heard) < remindEvery {
+			if m.Kind != wire.KindResolve || now.Sub(heard) < times.SignOfLife {
 				return fmt.Sprintf("a %v after %d ms", m.Kind, now.Sub(heard)/wire.Millisecond)
 			}
 			heard = now

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -174,12 +175,12 @@ func (c *Coordinator) onYes(now wire.Time, p *participant, r *txn.TxnReply) {
 		}
 	case t.stage == stageWithdrawing:
 		// The vote is an old one, or it is binding. Then transaction recovery settles it.
-		c.sender.Postpone(now, &p.request.Request, recoveryPause)
+		c.sender.Postpone(now, &p.request.Request, times.RecoveryPause)
 	case t.stage == stageUncertain && t.lostState:
 		// Nobody knows the vote of the participant that lost its state. The others settle the
 		// transaction by transaction recovery.
 		p.request.Cause = Cause{Group: p.group.id, Status: r.Status, Detail: "a participant has lost its data; the others are about to settle the transaction"}
-		c.sender.Postpone(now, &p.request.Request, recoveryPause)
+		c.sender.Postpone(now, &p.request.Request, times.RecoveryPause)
 	case t.stage == stageUncertain && p.request.Kind == wire.KindResolve:
 		// It is prepared here and never will be where there is no record, so it must abort. This
 		// vote may be an old copy. Only the answer to the Abort tells the outcome.

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -82,7 +83,7 @@ func (c *Coordinator) onRefusal(now wire.Time, from Target, body []byte) {
 // refusing it. Otherwise transaction recovery would abort it, and count it as abandoned by this
 // host. Then the other participants would refuse the host, too, and so on without end.
 func (t *transaction) abortIfOverloaded(now wire.Time, c *Coordinator) {
-	if t.reported != 0 || now.Sub(t.begun) < maxOverloadedWait {
+	if t.reported != 0 || now.Sub(t.begun) < times.MaxOverloadedWait {
 		return
 	}
 	for i := range t.participants {

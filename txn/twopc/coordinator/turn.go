@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -52,7 +53,7 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 		return
 	}
 	if len(c.turns.open) == 0 {
-		c.turns.dueAt = now.Add(remindEvery)
+		c.turns.dueAt = now.Add(times.SignOfLife)
 	}
 	i, found := c.turns.search(r.Rank)
 	if !found {
@@ -151,7 +152,7 @@ func (c *Coordinator) tickTurns(now wire.Time) {
 	if len(c.turns.open) == 0 || now < c.turns.dueAt {
 		return
 	}
-	c.turns.dueAt = now.Add(remindEvery)
+	c.turns.dueAt = now.Add(times.SignOfLife)
 	for _, t := range slices.Backward(c.turns.open) {
 		switch waits := c.operations[t.asking.token].read == t.asking; {
 		case !waits && now >= t.until:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
@@ -43,7 +44,7 @@ type lateness struct {
 	strikes int
 }
 
-func (l *lateness) patience() wire.Duration { return lateAfter << l.strikes }
+func (l *lateness) patience() wire.Duration { return times.LateAfter << l.strikes }
 
 // offerWithdrawal returns [twopc.Prepare.Withdrawal] for a new transaction. Transaction recovery at
 // a shard of a lower level would commit from votes that are not binding.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -452,7 +453,7 @@ var promptWithdrawals = []withdrawScenario{
 		s.pass(soon) // retransmissions become rare
 		for range 3 {
 			s.sent = nil
-			s.pass(remindEvery + 5*wire.Millisecond)
+			s.pass(times.SignOfLife + 5*wire.Millisecond)
 			s.want(slices.ContainsFunc(s.sent, func(m message) bool { return m.to == shardA && m.kind == wire.KindPrepare }), "it is silent")
 		}
 	}},

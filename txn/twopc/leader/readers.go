@@ -3,6 +3,7 @@ package leader
 import (
 	"math"
 
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -12,9 +13,6 @@ import (
 // needed for a few seconds. A client that needs it for longer says so to all replicas again and
 // again. So the shards that it asks only late know of it, and so does the next leader.
 
-// graceDivisor is the divisor of the retention for which versions stay after they were needed.
-const graceDivisor = 10
-
 // readers has the oldest times that were needed in the present period, and in the one before.
 type readers struct {
 	period wire.Duration
@@ -23,7 +21,7 @@ type readers struct {
 }
 
 func newReaders(retention wire.Duration) readers {
-	return readers{period: retention / graceDivisor, endsAt: math.MinInt64}
+	return readers{period: retention / times.GraceDivisor, endsAt: math.MinInt64}
 }
 
 // need records that the versions since a time are needed.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/txn/concurrency"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -17,7 +18,7 @@ var queued = txn.Refusal{Reason: txn.ReasonQueued}
 // turnSilence returns after how long the turn of a silent client ends, given that time for its
 // transactions. It includes the same allowance for busy machines.
 func (cfg *Config) turnSilence(ofTransactions wire.Duration) wire.Duration {
-	return ofTransactions + max(0, turn.LeastSilence-cfg.RecoverAfter)
+	return ofTransactions + max(0, times.LeastTurnSilence-cfg.RecoverAfter)
 }
 
 // readWithPurpose takes a read that is about a turn, a wait or old versions.
