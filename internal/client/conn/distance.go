@@ -1,9 +1,8 @@
 package conn
 
 import (
-	"slices"
-
 	"github.com/anodekv/anode/internal/paxos/fitness"
+	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/topology"
@@ -20,13 +19,19 @@ const gainShare = 4
 // distance is the round trip to a node.
 type distance struct {
 	// askedAt is the time of the first question without an answer, if asked is set.
-	askedAt wire.Time
-	asked   bool
-	recent  [4]wire.Duration
-	answers int
-	// least is the shortest recent round trip. It is 0 before the second answer, because one alone
-	// may have waited in a queue.
-	least wire.Duration
+	askedAt  wire.Time
+	asked    bool
+	unqueued rtt.Unqueued
+	answers  int
+}
+
+// least returns the shortest recent round trip. It is 0 before the second answer, because one alone
+// may have waited in a queue.
+func (d *distance) least() wire.Duration {
+	if d.answers < 2 {
+		return 0
+	}
+	return d.unqueued.Time()
 }
 
 func (d *distance) ask(now wire.Time) {
@@ -41,11 +46,8 @@ func (d *distance) answer(now wire.Time) {
 		return
 	}
 	d.asked = false
-	d.recent[d.answers%len(d.recent)] = max(now.Sub(d.askedAt), 1)
+	d.unqueued.Add(now, max(now.Sub(d.askedAt), 1))
 	d.answers++
-	if d.answers > 1 {
-		d.least = slices.Min(d.recent[:min(d.answers, len(d.recent))])
-	}
 }
 
 // memberDistances has the distances of the members of one group, by replica ID.
@@ -68,13 +70,13 @@ func (all basePorts) distances(t *topology.Topology) []memberDistances {
 
 // nearerThan returns the members that are known to be nearer than one of them.
 func (members memberDistances) nearerThan(to wire.ReplicaID) (nearer fitness.Set) {
-	trip := members[to].least
+	trip := members[to].least()
 	bound := trip - max(times.LeastGain, trip/gainShare)
 	if bound <= 0 {
 		return 0
 	}
 	for r, d := range members {
-		if d.least != 0 && d.least < bound {
+		if least := d.least(); least != 0 && least < bound {
 			nearer |= 1 << r
 		}
 	}

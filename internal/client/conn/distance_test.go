@@ -7,12 +7,14 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// measured returns a distance after answers that took so many tenths of a millisecond.
+// measured returns a distance after answers that took so many tenths of a millisecond, one in each
+// second.
 func measured(trips ...wire.Duration) *distance {
 	d := new(distance)
-	for _, trip := range trips {
-		d.ask(0)
-		at := wire.Time(trip * wire.Millisecond / 10)
+	for i, trip := range trips {
+		asked := wire.Time(i) * wire.Time(wire.Second)
+		d.ask(asked)
+		at := asked.Add(trip * wire.Millisecond / 10)
 		d.ask(at) // the answer may be to the first question
 		d.answer(at)
 	}

@@ -3,6 +3,7 @@ package conn
 import (
 	"math"
 
+	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -60,8 +61,10 @@ type window struct {
 	// without an answer.
 	used, overdue int
 
-	fastest wire.Duration // of the calls since the limit was last at its least, or 0
-	cutAt   wire.Time     // when the limit was last halved
+	// unqueued is the time of its calls. A wide window is itself a steady queue, so it rises only
+	// while the limit is at its least.
+	unqueued rtt.Unqueued
+	cutAt    wire.Time // when the limit was last halved
 	// overtaker is the latest start of a call that was fast. Earlier ones that are still under way
 	// are not slow because of load.
 	overtaker wire.Time
@@ -76,11 +79,17 @@ func (w *window) hasRoom() bool {
 
 // succeeded takes the time of a call that is about to leave.
 func (w *window) succeeded(now wire.Time, k *Call) {
-	took := max(1, now.Sub(k.started))
-	if w.fastest == 0 || took < w.fastest || w.limit == w.bounds.least && k.started >= w.cutAt {
-		w.fastest = took
+	if w.bounds.delay == never { // its limit is fixed
+		w.overtaker = max(w.overtaker, k.started)
+		return
 	}
-	if took-w.fastest >= w.bounds.delay/2 {
+	took := now.Sub(k.started)
+	if w.limit == w.bounds.least && k.started >= w.cutAt {
+		w.unqueued.Add(now, took)
+	} else {
+		w.unqueued.Lower(took)
+	}
+	if took-w.unqueued.Time() >= w.bounds.delay/2 {
 		return
 	}
 	w.overtaker = max(w.overtaker, k.started)
@@ -91,7 +100,7 @@ func (w *window) succeeded(now wire.Time, k *Call) {
 
 // leave removes a call. Slow calls that were under way together halve the limit once.
 func (w *window) leave(now wire.Time, k *Call) {
-	if now.Sub(k.started)-w.fastest > w.bounds.delay && k.started >= max(w.cutAt, w.overtaker) {
+	if now.Sub(k.started)-w.unqueued.Time() > w.bounds.delay && k.started >= max(w.cutAt, w.overtaker) {
 		w.limit = max(w.limit/2, w.bounds.least)
 		w.cutAt = now
 	}

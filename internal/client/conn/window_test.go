@@ -48,6 +48,25 @@ func wantCalls(got, want int) string {
 	return ""
 }
 
+// narrowLinkStaysShort has a link that carries 50 calls a second.
+func narrowLinkStaysShort() string {
+	const each = 20 * wire.Millisecond
+	w := newWindow(wideBounds)
+	var now wire.Time
+	var calls []*Call
+	for now < wire.Time(120*wire.Second) {
+		calls = append(calls, fill(&w, now)...)
+		now = now.Add(each)
+		w.succeeded(now, calls[0])
+		w.leave(now, calls[0])
+		calls = calls[1:]
+		if queue := wire.Duration(len(calls)) * each; queue > 2*wideBounds.delay {
+			return fmt.Sprintf("after %d s the link has a queue of %d ms", now/wire.Time(wire.Second), queue/wire.Millisecond)
+		}
+	}
+	return ""
+}
+
 // windowScenarios have the names of the mutants that they find.
 var windowScenarios = map[string]func() string{
 	"window-never-shrinks": func() string { return wantCalls(rounds(4, slower), 3) },
@@ -55,7 +74,8 @@ var windowScenarios = map[string]func() string{
 	"window-never-grows": func() string {
 		return wantCalls(rounds(60, func(int) wire.Duration { return times.SlowCall }), wideBounds.most/16)
 	},
-	"distance-is-load": func() string { return wantCalls(rounds(80, farther), wideBounds.most/16) },
+	"distance-is-load":      func() string { return wantCalls(rounds(80, farther), wideBounds.most/16) },
+	"own-queue-is-distance": narrowLinkStaysShort,
 	"overtaken-calls-stay": func() string {
 		w := newWindow(wideBounds)
 		calls := fill(&w, 1)

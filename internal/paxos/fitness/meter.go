@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -49,6 +50,8 @@ type link struct {
 	// trip has the shortest round trips, which contain no queues, and loss the cost of lost probes.
 	// whole has both with the queues, and also those of busy periods.
 	trip, loss, whole series
+	// unqueued has the same round trips as trip, for the present and not for a judgement.
+	unqueued rtt.Unqueued
 }
 
 func (l *link) least() wire.Duration { return l.trip.lasting() + l.loss.lasting() }
@@ -64,7 +67,7 @@ func (l *link) within(delay wire.Duration) bool {
 }
 
 // endPeriod counts an election timeout for each lost probe, about what a loss costs a client.
-func (l *link) endPeriod(election wire.Duration, busy bool) {
+func (l *link) endPeriod(now wire.Time, election wire.Duration, busy bool) {
 	average, loss := wire.Duration(0), election
 	if l.silent++; l.answers > 0 {
 		l.silent, average, loss = 0, l.sum/l.answers, election*l.lost/(l.lost+l.answers)
@@ -72,6 +75,9 @@ func (l *link) endPeriod(election wire.Duration, busy bool) {
 	l.whole.add(average + loss)
 	if busy { // answers have waited in this member's socket, or have found it full
 		l.shortest, loss = 0, 0
+	}
+	if l.shortest > 0 {
+		l.unqueued.Add(now, l.shortest)
 	}
 	l.trip.add(l.shortest)
 	l.loss.add(loss)
@@ -162,7 +168,7 @@ func (m *meter) endPeriod(now wire.Time, probes, unreached bool) (r Report, dist
 	}
 	for other := range wire.ReplicaID(m.Members) {
 		if probes && other != m.Self {
-			m.links[other].endPeriod(m.Election, busy)
+			m.links[other].endPeriod(now, m.Election, busy)
 		}
 	}
 	to := m.completing((*link).least)
@@ -187,21 +193,11 @@ func (m *meter) Trip() wire.Duration {
 	}
 	var trips [wire.MaxReplicas]wire.Duration
 	for r := range m.Members {
-		trips[r] = cmp.Or(m.links[r].recent(), m.nearest[r])
+		trips[r] = cmp.Or(m.links[r].unqueued.Time(), m.nearest[r])
 	}
 	trips[m.Self] = 0
 	slices.Sort(trips[:m.Members])
 	return trips[wire.MaxFailures(m.Members)]
-}
-
-// recent returns the shortest round trip of the periods in the window that have one, or 0.
-func (l *link) recent() (least wire.Duration) {
-	for _, trip := range l.trip {
-		if trip > 0 && (least == 0 || trip < least) {
-			least = trip
-		}
-	}
-	return least
 }
 
 // completing returns the member with the worst of the f best links.

@@ -1,5 +1,5 @@
-// Package rtt estimates round-trip times, from which timers for retransmissions are derived. It
-// follows TCP (RFC 6298).
+// Package rtt estimates round-trip times. An [Estimate] is their average, from which timers for
+// retransmissions are derived, as in TCP (RFC 6298). An [Unqueued] is their time without queues.
 package rtt
 
 import "github.com/anodekv/anode/paxos/wire"

@@ -3,12 +3,13 @@ package short
 import (
 	"fmt"
 
+	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
 func distanceFollowsTheNetwork() string {
 	type all = []wire.Duration
-	var shard Distance
+	var shard rtt.Unqueued
 	var now wire.Time
 	r := Rule{Reads: true}
 	for _, step := range []struct {
@@ -29,17 +30,17 @@ func distanceFollowsTheNetwork() string {
 	} {
 		for i := range step.calls {
 			now = now.Add(step.every)
-			r.TookAt(now, &shard, step.took[i/steadyCalls%len(step.took)], ms/10)
+			r.TookAt(now, &shard, step.took[i/rtt.SteadyCalls%len(step.took)], ms/10)
 		}
-		if shard.known.took != step.want || r.Short() != step.short {
-			return fmt.Sprintf("after %s the distance is %d ms, and short is %v", step.name, shard.known.took/ms, r.Short())
+		if shard.Time() != step.want || r.Short() != step.short {
+			return fmt.Sprintf("after %s the distance is %d ms, and short is %v", step.name, shard.Time()/ms, r.Short())
 		}
 	}
 	return ""
 }
 
 func shardsHaveTheirOwnDistance() string {
-	var shards [3]Distance
+	var shards [3]rtt.Unqueued
 	r := Rule{Reads: true}
 	for range 20 {
 		for i, took := range []wire.Duration{ms / 10, 20 * ms, 50 * ms} {
@@ -51,8 +52,8 @@ func shardsHaveTheirOwnDistance() string {
 	}
 
 	r = Rule{Reads: true}
-	for range steadyCalls {
-		r.TookAt(0, new(Distance), 20*ms, ms/10)
+	for range rtt.SteadyCalls {
+		r.TookAt(0, new(rtt.Unqueued), 20*ms, ms/10)
 	}
 	if !r.Short() {
 		return "one read at each of several shards shows no distance"

@@ -3,6 +3,7 @@ package short
 import (
 	"cmp"
 
+	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -12,8 +13,8 @@ import (
 // take the short way while their time is spent on the network, and the long one while it is spent
 // in queues: of the client, of a host, of the leader, or for a key.
 //
-// The leader measures the round trip without queues ([Trip]), and names it in its answers. A client
-// on a full machine could not, because all of its calls are slow.
+// The leader measures the round trip without queues, and names it in its answers. A client on a
+// full machine could not, because all of its calls are slow.
 
 const (
 	// defaultTrips is the default of [Rule.Trips]. The long way itself takes two.
@@ -22,10 +23,6 @@ const (
 	// chooses the long way. So the first two calls decide, and later a few lost packets or lucky
 	// calls change nothing.
 	minQueued, maxQueued = -2, 10
-	// A difference matters if it is one of farTrips in the time of a call.
-	farTrips = 11
-	// tripWindow is for how long a Trip or a Distance remembers a sample at least.
-	tripWindow = 2 * wire.Second
 )
 
 // Rule chooses the way for one kind of calls of one client. It begins with the short way.
@@ -35,21 +32,29 @@ type Rule struct {
 	// Reads means that the short way can also save a validation, which pays at any distance.
 	Reads bool
 
-	queued  int
-	nearest Distance // of all shards
+	queued int
+	// nearest is the time without queues at the nearest shard. It learns from the calls of all.
+	nearest rtt.Unqueued
 	nearby  nearby
 }
 
 // Short reports whether the next call should take the short way.
 func (r *Rule) Short() bool { return r.queued <= 1 && r.nearby.left == 0 }
 
+// isFar reports whether calls take long without any queue. A new client of a full cluster has seen
+// nothing but queues.
+func isFar(to *rtt.Unqueued) bool { return to.Time() >= times.FarTrip && to.Steady() }
+
+// slack returns by how much calls on the two ways can differ without any queue.
+func slack(saves wire.Duration) wire.Duration { return 2 * saves }
+
 // limit returns how long a call may take for which the short way saves some time.
-func (r *Rule) limit(to *Distance, saves wire.Duration) wire.Duration {
+func (r *Rule) limit(to *rtt.Unqueued, saves wire.Duration) wire.Duration {
 	limit := wire.Duration(cmp.Or(r.Trips, defaultTrips)) * saves
-	if r.Trips == 0 && to.known.isFar() {
-		unqueued := aboutAsFast(to.known.took, saves)
+	if r.Trips == 0 && isFar(to) {
+		unqueued := rtt.AboutAsFast(to.Time(), slack(saves))
 		if !r.Reads {
-			unqueued = min(unqueued, farTrips*saves)
+			unqueued = min(unqueued, rtt.Shares*saves)
 		}
 		return max(limit, unqueued)
 	}
@@ -58,40 +63,40 @@ func (r *Rule) limit(to *Distance, saves wire.Duration) wire.Duration {
 
 // distanceTo returns the distance of a shard that is known to be far, or else that of the nearest
 // one. So a far client need not learn it for each of many shards.
-func (r *Rule) distanceTo(shard *Distance) *Distance {
-	if shard.known.isFar() {
+func (r *Rule) distanceTo(shard *rtt.Unqueued) *rtt.Unqueued {
+	if isFar(shard) {
 		return shard
 	}
 	return &r.nearest
 }
 
 // Within returns how long a follower of a shard may take: less than a read takes that falls back.
-func (r *Rule) Within(shard *Distance, saves wire.Duration) wire.Duration {
+func (r *Rule) Within(shard *rtt.Unqueued, saves wire.Duration) wire.Duration {
 	to := r.distanceTo(shard)
-	return max(r.limit(to, saves)/2, to.known.took) + times.FollowerPatience
+	return max(r.limit(to, saves)/2, to.Time()) + times.FollowerPatience
 }
 
 // Took records a commit, on either way.
 func (r *Rule) Took(now wire.Time, d, saves wire.Duration) { r.count(now, &r.nearest, d, saves) }
 
-// TookAt records a read, on either way. The caller keeps a Distance for each shard.
-func (r *Rule) TookAt(now wire.Time, shard *Distance, d, saves wire.Duration) {
-	shard.add(now, d, saves)
+// TookAt records a read, on either way. The caller keeps an estimate for each shard.
+func (r *Rule) TookAt(now wire.Time, shard *rtt.Unqueued, d, saves wire.Duration) {
+	shard.AddCall(now, d, slack(saves))
 	r.count(now, r.distanceTo(shard), d, saves)
 }
 
 // count counts a call as queued if a distance does not explain its time.
-func (r *Rule) count(now wire.Time, to *Distance, d, saves wire.Duration) {
+func (r *Rule) count(now wire.Time, to *rtt.Unqueued, d, saves wire.Duration) {
 	if !r.Short() {
 		r.nearby.tookLongWay(d)
 	}
-	wasFar := r.nearest.known.isFar()
-	r.nearest.add(now, d, saves)
+	wasFar := isFar(&r.nearest)
+	r.nearest.AddCall(now, d, slack(saves))
 	if d > r.limit(to, saves) {
 		r.queued = min(r.queued+1, maxQueued)
 		return
 	}
-	if r.nearest.known.isFar() && !wasFar { // the last calls have not waited
+	if isFar(&r.nearest) && !wasFar { // the last calls have not waited
 		r.queued = min(r.queued, 0)
 	}
 	r.queued = max(r.queued-1, minQueued)
@@ -111,7 +116,7 @@ func (r *Rule) Failed() {
 // Proposed records after which times the caller of a proposal had its answer, and the logs gave
 // theirs. If they were nearly as fast, the time went to processors, or a follower is silent.
 func (r *Rule) Proposed(answered, logged wire.Duration) {
-	if saved := logged - answered; saved >= times.FarTrip && farTrips*saved >= logged {
+	if saved := logged - answered; saved >= times.FarTrip && rtt.Shares*saved >= logged {
 		return
 	}
 	if r.Trips == 0 && logged < times.FarTrip {
@@ -131,26 +136,3 @@ const MaxAhead = 64
 func Full(unapplied int, busy bool) bool {
 	return unapplied >= MaxAhead || busy && unapplied >= MaxAhead/8
 }
-
-// Trip is the shortest recent round trip of a leader to a majority.
-type Trip struct {
-	before, least wire.Duration // in the last window that had samples, and in this one
-	endsAt        wire.Time
-}
-
-// Add adds a sample.
-func (t *Trip) Add(now wire.Time, d wire.Duration) {
-	if t.endsAt == 0 {
-		t.least = d
-	}
-	if t.Outdated(now) {
-		t.before, t.least, t.endsAt = t.least, d, now.Add(tripWindow)
-	}
-	t.least = min(t.least, d)
-}
-
-// Outdated reports whether the Trip needs a new sample.
-func (t *Trip) Outdated(now wire.Time) bool { return now >= t.endsAt }
-
-// Least returns the round trip, or 0 without a sample.
-func (t *Trip) Least() wire.Duration { return min(t.before, t.least) }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -132,7 +133,7 @@ func onlySteadyTimesAreDistance() string {
 		{[]wire.Duration{400, 300, 200, 150, 100, 70}, "slllll"},
 		{[]wire.Duration{100, 101, 200, 100, 102, 150, 100}, "sllllll"},
 	} {
-		var shard Distance
+		var shard rtt.Unqueued
 		r, ways := Rule{Reads: true}, ""
 		for _, took := range row.millis {
 			r.TookAt(0, &shard, took*ms, ms/10)
@@ -189,15 +190,6 @@ func spansEndAtChanges() string {
 		return "an op of a lost generation counts"
 	}
 	return ""
-}
-
-func TestATripFollowsTheNetwork(t *testing.T) {
-	var trip Trip
-	for i, step := range [][2]wire.Duration{{3, 3}, {1, 1}, {9, 1}, {9, 1}, {9, 9}} {
-		if trip.Add(wire.Time(wire.Duration(i)*tripWindow/2), step[0]); trip.Least() != step[1] {
-			t.Errorf("step %d: %d, want %d", i, trip.Least(), step[1])
-		}
-	}
 }
 
 func TestTerms(t *testing.T) {

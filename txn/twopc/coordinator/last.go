@@ -84,7 +84,7 @@ func (t *transaction) offerLast(now wire.Time, c *Coordinator) {
 	if !t.lastIsNext() {
 		return
 	}
-	t.probeLast(now, c, times.LateAfter+2*t.last.group.fastestAcross.took) // the other votes took time
+	t.probeLast(now, c, times.LateAfter+2*t.last.group.unqueued.across.Time()) // the other votes took time
 	if t.probe == nil {
 		t.sendLast(now, c)
 	}
@@ -146,7 +146,7 @@ func (t *transaction) dropProbe(c *Coordinator) {
 func (t *transaction) isLate(now wire.Time) bool {
 	var usual wire.Duration
 	for i := range t.participants {
-		usual = max(usual, t.participants[i].group.fastestAcross.took)
+		usual = max(usual, t.participants[i].group.unqueued.across.Time())
 	}
 	return now.Sub(t.begun) >= times.LateAfter+2*usual
 }

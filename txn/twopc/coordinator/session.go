@@ -38,8 +38,7 @@ type group struct {
 
 	remindedAt wire.Time // see remind
 
-	// The fastest commits of this group alone, and together with others.
-	fastestAlone, fastestAcross fastest
+	unqueued unqueuedCalls
 
 	// delayed are the participants whose Commit waits for a later request, until delayedUntil.
 	delayed      []*participant

@@ -5,42 +5,29 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// fastest is the shortest recent commit. It grows by a sixteenth each second, because the network
-// or the leader may change.
-type fastest struct {
-	took    wire.Duration
-	growsAt wire.Time
+// unqueuedCalls has how long each kind of call takes at one group if it waits in no queue.
+type unqueuedCalls struct {
+	reads rtt.Unqueued
+	// alone is for commits of this group only, and across for those together with others.
+	alone, across rtt.Unqueued
 }
 
-// add adds a commit, and returns the shortest one.
-func (f *fastest) add(now wire.Time, took wire.Duration) wire.Duration {
-	if now >= f.growsAt {
-		f.took, f.growsAt = f.took+f.took/16, now.Add(wire.Second)
-	}
-	if f.took == 0 || took < f.took {
-		f.took = took
-	}
-	return f.took
-}
-
-// unqueuedTime estimates how long commits take if they wait in no queue. Groups can be near or far,
-// so each commit is compared with the fastest one of its farthest participant.
-type unqueuedTime struct{ recent rtt.Estimate }
-
-// add adds a commit, and returns the estimate for it.
-func (u *unqueuedTime) add(now wire.Time, t *transaction, took wire.Duration) (unqueued wire.Duration) {
+// addUnqueued adds the time of a commit to the estimates of its participants. Groups can be near or
+// far, so it returns that of the farthest one.
+func (t *transaction) addUnqueued(now wire.Time) (farthest wire.Duration) {
 	for i := range t.participants {
-		g := t.participants[i].group
-		f := &g.fastestAlone
+		u := &t.participants[i].group.unqueued.alone
 		if len(t.participants) > 1 {
-			f = &g.fastestAcross
+			u = &t.participants[i].group.unqueued.across
 		}
-		unqueued = max(unqueued, f.add(now, took))
+		if t.took > 0 { // a clock that has not advanced shows nothing
+			u.Add(now, t.took)
+		}
+		farthest = max(farthest, u.Time())
 	}
-	u.recent.Add(unqueued)
-	return unqueued
+	return farthest
 }
 
-// Unqueued returns how long the recent commits would have taken on average without queues, or 0 if
-// there were none.
-func (c *Coordinator) Unqueued() wire.Duration { return c.ways.unqueued.recent.Smoothed() }
+// Unqueued returns how long the last commit would have taken without queues, or 0 if there was
+// none.
+func (c *Coordinator) Unqueued() wire.Duration { return c.ways.unqueued }

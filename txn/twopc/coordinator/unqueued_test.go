@@ -38,13 +38,15 @@ func TestOnlyQueuesEndEarlyDecisionsAndNoNearerShard(t *testing.T) {
 }
 
 func TestTheFastestCommitIsForgotten(t *testing.T) {
-	var f fastest
-	f.add(0, wire.Millisecond)
-	for second := range wire.Duration(60) {
-		f.add(wire.Time(second*wire.Second), 20*wire.Millisecond)
+	commit := newTransaction(1, 1)
+	commit.participants[0].group, commit.took = new(group), wire.Millisecond
+	unqueued := commit.addUnqueued(0)
+	for second := range wire.Duration(5) {
+		commit.took = 20 * wire.Millisecond
+		unqueued = commit.addUnqueued(wire.Time(second * wire.Second))
 	}
-	if f.took != 20*wire.Millisecond {
-		t.Errorf("a minute after the leader has moved away: %v", f.took)
+	if unqueued != 20*wire.Millisecond {
+		t.Errorf("five seconds after the leader has moved away: %v", unqueued)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 // commits may also wait for disks.
 type ways struct {
 	reads, commits short.Rule
-	unqueued       unqueuedTime
+	unqueued       wire.Duration // see [Coordinator.Unqueued]
 	// writers counts the commits with reads since the last linearizable read or validation.
 	writers int
 }
@@ -26,15 +26,15 @@ func (cfg *Config) takesShortWay(rule *short.Rule) bool {
 // leaders do not say what an early decision saves, so the fastest commit stands for that.
 func (w *ways) countTime(now wire.Time, t *transaction) {
 	t.took = now.Sub(t.begun)
+	w.unqueued = t.addUnqueued(now)
 	if t.last != nil { // its further round trips are no queue
-		w.unqueued.add(now, t, t.took)
 		return
 	}
 	var saves wire.Duration
 	for i := range t.participants {
 		saves = max(saves, t.participants[i].group.earlySaves)
 	}
-	w.commits.Took(now, t.took, cmp.Or(saves, w.unqueued.add(now, t, t.took)))
+	w.commits.Took(now, t.took, cmp.Or(saves, w.unqueued))
 	if t.stage == stageAborting {
 		w.commits.Failed()
 	}

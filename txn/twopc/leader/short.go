@@ -2,6 +2,7 @@ package leader
 
 import (
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
@@ -20,7 +21,7 @@ type shortWay struct {
 	members short.Members
 	open    bool
 	// rounds and commits are the times of read-index rounds and of the log.
-	rounds, commits short.Trip
+	rounds, commits rtt.Unqueued
 	// reads counts those on the short way in this turn. sample means that a round is wanted for its
 	// time alone. The last such round has the ticket sampling, and began at sampledAt.
 	reads     int
@@ -60,7 +61,7 @@ func (s *shortWay) admit(r *read, u *users, count *Traffic) bool {
 
 // terms returns the terms for the answer to a read. They are good until the next call.
 func (s *shortWay) terms(r *read) []byte {
-	t := short.Terms{Unconfirmed: r.short, Saves: s.rounds.Least(), Members: s.members}
+	t := short.Terms{Unconfirmed: r.short, Saves: s.rounds.Time(), Members: s.members}
 	if !r.short && (!s.open || t.Saves == 0) { // with a lease there is nothing to save
 		return nil
 	}
