@@ -82,13 +82,12 @@ type Conn struct {
 	follower  follower
 	probe     probe
 
-	idle          time.Duration // times.IdleSleep, except in tests
-	sleepsUntil   wire.Time     // if nothing arrives
-	turnDue       bool          // there is work for another turn at once
-	pace          pace
-	closeWait     time.Duration
-	closeDeadline time.Time // 0 until the loop sees that Close was called
-	over          bool      // there is no further turn
+	idle        time.Duration // times.IdleSleep, except in tests
+	sleepsUntil wire.Time     // if nothing arrives
+	turnDue     bool          // there is work for another turn at once
+	pace        pace
+	shutdown    shutdown
+	over        bool // there is no further turn
 }
 
 // Start starts the loop of a connection to a cluster that was discovered.
@@ -98,7 +97,7 @@ func Start(d *Discovery) *Conn {
 		env: d.Env(), socket: d.Socket, keys: d.frameKeys(), cluster: wire.ClusterID(d.Known.Topology.Cluster), addrs: d.addrs,
 		out: transport.NewOutbox(cfg.DatagramBytes), epoch: d.Env().Now(),
 		in: make([]transport.Datagram, RecvBatch), resume: make(chan struct{}, 1), receiver: wait.NewMutex(),
-		idle: times.IdleSleep, closeWait: cfg.CloseWait, stopped: make(chan struct{}),
+		idle: times.IdleSleep, shutdown: shutdown{wait: cfg.CloseWait}, stopped: make(chan struct{}),
 		follower: newFollower(d), probe: probe{nonce: d.Nonce}, base: d.Base,
 		needs: needs{readers: map[need]readers{}},
 	}

@@ -87,7 +87,7 @@ func (c *Conn) turn(in []transport.Datagram) nextTurn {
 	if len(in) == 0 || c.needsFlush() {
 		c.flush(now)
 	}
-	if c.end.Load() != nil || c.closing.Load() && c.continueClose(now) {
+	if c.end.Load() != nil || c.closing.Load() && c.shutdown.step(now, c) {
 		return nextTurn{over: true}
 	}
 	due := c.nextDeadline()
@@ -109,19 +109,6 @@ func (c *Conn) awaitCallers(now wire.Time) wire.Time {
 		})
 	}
 	return now
-}
-
-// continueClose makes the next step of Close, and reports whether it was the last.
-func (c *Conn) continueClose(now wire.Time) bool {
-	if c.closeDeadline.IsZero() {
-		c.closeDeadline = c.env.Now().Add(c.closeWait)
-		c.cancelWatches(now)
-	}
-	if !c.env.Now().Before(c.closeDeadline) {
-		c.endSessions() // of the shards that have finished their part
-		return true
-	}
-	return c.finished()
 }
 
 // nextDeadline returns the earliest deadline of the calls and their requests.
@@ -149,7 +136,7 @@ func (c *Conn) sleepTime(now, due wire.Time, received bool) time.Duration {
 		longest = min(longest, times.ActiveSleep)
 	}
 	if c.closing.Load() {
-		longest = min(longest, c.closeWait/16+time.Millisecond)
+		longest = min(longest, c.shutdown.wait/16+time.Millisecond)
 	}
 	return max(0, min(longest, time.Duration(due.Sub(now))))
 }
@@ -239,26 +226,6 @@ func (c *Conn) sendRequests(requests []coordinator.Outgoing) {
 	_ = c.out.Flush(c.socket)
 }
 
-// finished reports whether a client that is being closed has nothing left to do. At the end it ends
-// the sessions and waits a little for the answers. The shards would let the sessions expire
-// otherwise.
-func (c *Conn) finished() bool {
-	if c.incomplete() > 0 || c.queue.len() > 0 || c.coord.Unfinished() > 0 {
-		return false
-	}
-	c.endSessions() // in each turn, because one may have been opened for a cancelled call
-	if limit := c.env.Now().Add(min(times.EndWait, c.closeWait)); limit.Before(c.closeDeadline) {
-		c.closeDeadline = limit
-	}
-	return c.coord.Ending() == 0
-}
-
-func (c *Conn) endSessions() {
-	now := c.Now()
-	c.coord.End(now)
-	c.flush(now)
-}
-
 // cancelAll completes all calls when the loop ends.
 func (c *Conn) cancelAll() {
 	c.turning.Lock()
@@ -281,14 +248,4 @@ func (c *Conn) cancelAll() {
 func (c *Conn) endWith(cause error) {
 	c.end.CompareAndSwap(nil, &cause)
 	c.wake()
-}
-
-// cancelWatches ends the rounds of all watches, so that Close does not wait for them.
-func (c *Conn) cancelWatches(now wire.Time) {
-	for _, k := range c.incompleteCalls() {
-		if k.kind == Watch {
-			c.cancel(now, k)
-		}
-	}
-	c.flush(now)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/internal/txn/client/times"
+	"github.com/anodekv/anode/internal/txn/share"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -63,13 +64,13 @@ type sharable interface {
 	Commit(now wire.Time, token uint64, work txn.Work)
 }
 
-// coordinatorOf returns the coordinator that lets a call wait for others of its turn, or the one
+// coordinator returns the coordinator that lets a call wait for others of its turn, or the one
 // below, which sends it at once.
-func (c *Conn) coordinatorOf(k *Call) sharable {
+func (k *Call) coordinator(sharing *share.Coordinator) sharable {
 	if k.only || k.How.Alone && !k.How.ForUpdate {
-		return c.coord.Coordinator
+		return sharing.Coordinator
 	}
-	return c.coord
+	return sharing
 }
 
 // start passes an admitted call to the coordinator.
@@ -87,9 +88,9 @@ func (c *Conn) start(now wire.Time, k *Call) {
 		} else if how.Turn != 0 {
 			c.coord.ReadInTurn(now, k.token, k.Keys, how.Turn)
 		} else if how.ForUpdate {
-			c.coordinatorOf(k).ReadForUpdate(now, k.token, k.Keys, how.Age)
+			k.coordinator(c.coord).ReadForUpdate(now, k.token, k.Keys, how.Age)
 		} else {
-			c.coordinatorOf(k).Read(now, k.token, k.Keys, how.Linearizable)
+			k.coordinator(c.coord).Read(now, k.token, k.Keys, how.Linearizable)
 		}
 	case Scan:
 		c.coord.Scan(now, k.token, k.Pages)
@@ -104,7 +105,7 @@ func (c *Conn) start(now wire.Time, k *Call) {
 		case len(k.Scanned) > 0:
 			c.coord.CommitScanned(now, k.token, k.Work, k.Scanned)
 		default:
-			c.coordinatorOf(k).Commit(now, k.token, k.Work)
+			k.coordinator(c.coord).Commit(now, k.token, k.Work)
 		}
 	case Watch:
 		c.coord.Watch(now, k.token, k.Round)

@@ -140,7 +140,8 @@ func (m *moves) await(now wire.Time) {
 	if m.resumeAt != 0 {
 		return
 	}
-	if m.resumeAt = now.Add(times.MaxSuspended); now.Sub(m.askAt) > times.MaxSuspended {
+	m.resumeAt = now.Add(times.MaxSuspended)
+	if now.Sub(m.askAt) > times.MaxSuspended {
 		m.pause, m.askAt = 0, now
 	}
 }
