@@ -30,7 +30,7 @@ func (c *Core) stepAccept(m *Message) {
 			c.acknowledge()
 		}
 	}
-	c.learnChosen(m.Chosen)
+	c.log.learnChosen(m.Chosen)
 }
 
 // appendReordered appends entries that arrived early and are now next in the log. If acknowledge is
@@ -74,7 +74,7 @@ func (c *Core) appendAcked(m *Message) {
 	if m.Incarnation == c.vector[m.Sender] {
 		c.heardLeader()
 	}
-	c.learnChosen(m.Chosen)
+	c.log.learnChosen(m.Chosen)
 }
 
 // fromLeader reports whether a message comes from the leader that this replica follows, and records
@@ -141,11 +141,6 @@ func (c *Core) askForGap(chosen Op) {
 		return
 	}
 	c.claim(wire.KindGap, nil)
-}
-
-// learnChosen raises the chosen op to the one that the leader reports, as far as this log reaches.
-func (c *Core) learnChosen(op Op) {
-	c.log.chosen = max(c.log.chosen, min(op, c.log.last()))
 }
 
 // fromFollower reports whether a message that only followers of this leader send counts, and

@@ -99,6 +99,7 @@ func (r returning) leave(t *testing.T) *distant {
 		d.hosts[0].archive.damaged = 100
 	}
 	if r.newLeader {
+		d.hosts[0].core.agenda.open()
 		d.hosts[0].core.leaveView(1)
 		d.run(100, nil)
 	}
@@ -126,6 +127,7 @@ func (r returning) play(t *testing.T) string {
 func farBehindCandidate(t *testing.T) string {
 	d := returning{entries: 1500}.leave(t)
 	d.drop = nil
+	d.hosts[0].core.agenda.open()
 	d.hosts[0].core.leaveView(2)
 	if d.run(30, nil); d.serving() != d.hosts[0] {
 		return "nobody serves, or the member that is behind"
@@ -137,6 +139,7 @@ func farBehindCandidate(t *testing.T) string {
 func passToBest(t *testing.T) string {
 	d := returning{entries: 1500}.leave(t)
 	d.drop = func(p packet) bool { return p.to == 0 || p.from == 0 }
+	d.hosts[1].core.agenda.open()
 	d.hosts[1].core.leaveView(2)
 	if d.run(30, nil); d.hosts[1].core.promised != 4 {
 		return fmt.Sprint("the best voter waits in view ", d.hosts[1].core.promised)

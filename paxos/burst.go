@@ -21,11 +21,11 @@ import (
 // A quarter of the window is acknowledged at a time, so that the window moves on while the rest is
 // on its way. Large entries travel by TCP, and small ones overtake them, so neither waits for the
 // other.
-func (c *Core) markBurst(burst []Envelope) {
-	if c.level.applied < feature.Parts {
+func markBurst(burst []Envelope, level wire.Level, window int) {
+	if level < feature.Parts {
 		return
 	}
-	most := max(2, c.cfg.Limits.Window/4)
+	most := max(2, window/4)
 	for i := 1; i < len(burst); i++ {
 		f, next := &burst[i-1].Frame, &burst[i].Frame
 		if i%most != 0 && max(len(f.Body), len(next.Body)) <= instantBytes {

@@ -20,13 +20,22 @@ type clocks struct {
 	known [wire.MaxReplicas]bool
 	ahead [wire.MaxReplicas]int64
 	n     int // of the known ones
+	// sorted begins with the known values of ahead, in ascending order.
+	sorted [wire.MaxReplicas]int64
 }
 
 func (k *clocks) learn(r ReplicaID, wall int64, now Time) {
-	if !k.known[r] {
-		k.n++
+	ahead, sorted := wall-int64(now), k.sorted[:k.n]
+	switch {
+	case !k.known[r]:
+		sorted = append(sorted, ahead)
+	case k.ahead[r] != ahead:
+		sorted[slices.Index(sorted, k.ahead[r])] = ahead
+	default:
+		return
 	}
-	k.known[r], k.ahead[r] = true, wall-int64(now)
+	slices.Sort(sorted)
+	k.known[r], k.ahead[r], k.n = true, ahead, len(sorted)
 }
 
 // keep takes over a clock from other members, among which it had another number.
@@ -57,14 +66,7 @@ func (k *clocks) ranked(now Time, rank int) int64 {
 	if k.n == 0 {
 		return 0
 	}
-	sorted := make([]int64, 0, wire.MaxReplicas)
-	for r, ahead := range k.ahead {
-		if k.known[r] {
-			sorted = append(sorted, ahead)
-		}
-	}
-	slices.Sort(sorted)
-	return int64(now) + sorted[min(rank, k.n-1)]
+	return int64(now) + k.sorted[min(rank, k.n-1)]
 }
 
 func (k *clocks) wall(r ReplicaID, now Time) int64 { return int64(now) + k.ahead[r] }
@@ -82,6 +84,7 @@ func (c *Core) Shows(now Time, wall int64, within wire.Duration) bool {
 // LogStep reports that [Core.Wall] has jumped. A leader that serves makes its next entry one
 // without commands that has shift. So the log has the step before any command with the new time.
 func (c *Core) LogStep(shift int64) {
+	c.agenda.open()
 	if c.serving() {
 		c.lead.step = Batch{Stepped: true, Shift: shift}
 	}
@@ -89,7 +92,7 @@ func (c *Core) LogStep(shift int64) {
 
 // proposeStep logs the step that waits, unless the window is closed for all entries.
 func (c *Core) proposeStep() {
-	if step := &c.lead.step; step.Stepped && c.windowOpen() {
+	if step := &c.lead.step; step.Stepped && c.log.windowOpen(&c.cfg.Limits) {
 		step.Proposed = c.Wall(c.now)
 		body := batchBody.Append(c.log.cut(2*batchOverhead), step)
 		*step = Batch{}

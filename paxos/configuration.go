@@ -117,6 +117,17 @@ func (f *configuration) superseded() bool {
 // outdated reports whether this replica knows that its configuration has ended.
 func (f *configuration) outdated() bool { return f.later.known() || f.superseded() }
 
+// asksLeader reports whether the directory asks the leader for other members or another leader.
+func (f *configuration) asksLeader() bool {
+	d := f.cfg.Directory
+	return f.cfg.Name != "" && (d.Next != nil || d.Leader != "" && d.Leader != f.cfg.Name)
+}
+
+// changes reports whether this replica has a part in a change of members.
+func (f *configuration) changes(leads bool) bool {
+	return f.outdated() || f.unsettled() || f.cfg.Name != "" && f.tentative() || leads && f.asksLeader()
+}
+
 // noteLater remembers the latest configuration of which a notice has told.
 func (f *configuration) noteLater(now Time, k *contact) {
 	if e := k.Formation.Epoch; k.Formation.Stage == Served && e >= f.later.formation.Epoch && f.precedes(e, k.Names) {

@@ -30,6 +30,8 @@ type Core struct {
 	// which the status was Normal; it determines the content of the log. Invariant: lastNormal <=
 	// promised, and they are equal while the status is Normal.
 	promised, lastNormal View
+	// isLeader says which side of lastNormal this replica is on. It counts only in status Normal.
+	isLeader bool
 	// start is the last op of the log with which the view lastNormal began.
 	start   Op
 	log     oplog
@@ -83,6 +85,7 @@ type Core struct {
 	pause    pause
 
 	in           Message // the message that Step handles; a field to avoid an allocation
+	agenda       agenda
 	out          Ready
 	spent        Ready // the lists that the last Ready returned, for reuse
 	reportedRole Role
@@ -155,6 +158,7 @@ func (c *Core) enterView() {
 	c.proposals.reset(c.log.last(), c.lastNormal == c.promised)
 	c.offload.proposals = false
 	c.lastNormal = c.promised
+	c.isLeader = c.members.leads(c.promised)
 	c.journal.enter = true
 	c.disk = ownDisk{view: c.disk.view, op: c.disk.op}
 	c.xfer.reset()
@@ -163,7 +167,7 @@ func (c *Core) enterView() {
 	c.poll, c.loss = formPoll{}, lossDetector{}
 	c.detector.reset(c.now, &c.cfg)
 	c.fitness.Enter(c.now, c.members.inView(c.promised, &c.cfg.Timing))
-	if c.members.leads(c.promised) {
+	if c.isLeader {
 		c.startLeading()
 	}
 	c.offload.arm(c.log.last())
@@ -171,12 +175,12 @@ func (c *Core) enterView() {
 
 // leads reports whether this replica is the leader of its view, in status Normal.
 func (c *Core) leads() bool {
-	return c.status == Normal && !c.fencing && c.members.leads(c.lastNormal)
+	return c.status == Normal && !c.fencing && c.isLeader
 }
 
 // follows reports whether this replica is a follower in its view, in status Normal.
 func (c *Core) follows() bool {
-	return c.status == Normal && !c.fencing && !c.members.leads(c.lastNormal)
+	return c.status == Normal && !c.fencing && !c.isLeader
 }
 
 // handlers maps each kind of message to its handler. Messages of other kinds are ignored.
@@ -219,11 +223,13 @@ const maxView = 1 << 31
 
 // Step handles one message. The caller has checked its cluster, group and MAC.
 func (c *Core) Step(now Time, m Message) {
+	c.agenda.step(m.Kind)
 	c.now, c.in = now, m
 	handle, known := handlers[m.Kind]
 	switch {
 	case c.ended:
 	case c.conf.foreign(&c.in):
+		c.agenda.open()
 		c.stepForeign(&c.in)
 	case c.copiesChosen():
 		c.ignore(IgnoredWrongStatus)
@@ -263,6 +269,7 @@ func (c *Core) Step(now Time, m Message) {
 // it has stepped all messages that have arrived. Otherwise a replica that was paused would take its
 // leader for dead.
 func (c *Core) Tick(now Time) {
+	c.agenda.open()
 	c.now = now
 	switch {
 	case c.ended:
@@ -300,6 +307,7 @@ func (c *Core) Tick(now Time) {
 // when the offload last acknowledged anything, retransmissions included. It is read after the
 // fence, on the same clock as now; 0 means never.
 func (c *Core) Drained(now, acknowledged Time) {
+	c.agenda.open()
 	c.now = now
 	if acknowledged > 0 {
 		c.leases.grant(acknowledged, c.cfg.Timing.Lease)
@@ -323,57 +331,6 @@ func (c *Core) Drained(now, acknowledged Time) {
 		_ = c.beginAgain(c.ownSource()) // AcceptLoss has found that a generation is left
 	}
 	c.check()
-}
-
-// Ready returns the pending work and forgets it. The caller must complete it before it calls the
-// core again. The next call reuses the lists Send, Chosen and Confirmed, the bodies in them, and
-// the data in Stage.
-func (c *Core) Ready() Ready {
-	c.log.pages.put()
-	c.chunks.put(c.now)
-	if !c.ended {
-		c.collectReady()
-	}
-	out := c.out
-	c.out = Ready{Send: emptied(c.spent.Send), Chosen: emptied(c.spent.Chosen), Confirmed: emptied(c.spent.Confirmed)}
-	c.spent = Ready{Send: out.Send, Chosen: out.Chosen, Confirmed: out.Confirmed}
-	return out
-}
-
-// collectReady adds what has become due since the last Ready.
-func (c *Core) collectReady() {
-	c.leadChange()
-	if c.cfg.Name != "" {
-		complete := c.changeMembers()
-		if !c.ended {
-			c.conf.noteFollowed(c.lead.established, &c.log)
-			c.conf.report(&c.out)
-		}
-		if complete {
-			return
-		}
-	}
-	if c.pause.active() {
-		c.pause.tryEnd(c.now, c.lastNormal, c.led(), c.serving())
-	}
-	c.appendReordered(true)
-	c.proposeQueued()
-	c.proposals.settleLogged(c.now, &c.log)
-	c.recordLog()
-	c.requestWrite()
-	c.out.Freed = c.proposals.takeFreed()
-	c.requestArm()
-	for c.log.delivered < c.log.chosen {
-		c.out.Chosen = append(c.out.Chosen, c.log.deliver())
-	}
-	c.followers.trim(c.now, &c.log, &c.claims, c.leads())
-	c.followers.noteArchive(&c.log, c.status.journals())
-	c.xfer.collect(&c.out)
-	if c.Role() != c.reportedRole {
-		c.reportedRole = c.Role()
-		role := c.reportedRole
-		c.out.Role = &role
-	}
 }
 
 // Role returns the current role. Ready also reports it whenever it changes.
@@ -421,6 +378,8 @@ func (c *Core) check() {
 		violated("the last normal view %d is above the promised view %d", c.lastNormal, c.promised)
 	case c.status == Normal && c.lastNormal != c.promised:
 		violated("normal in view %d, promised %d", c.lastNormal, c.promised)
+	case c.status == Normal && c.isLeader != c.members.leads(c.lastNormal):
+		violated("normal in view %d, and its leader: %v", c.lastNormal, c.isLeader)
 	case c.promised.Epoch() != c.formation.Epoch:
 		violated("promised view %d in epoch %d", c.promised, c.formation.Epoch)
 	case c.status.hasState() && c.formation.Stage != Served:

@@ -1,5 +1,7 @@
 package paxos
 
+import "math"
+
 // NextDeadline returns when [Core.Tick] must be called next if no message arrives. Until then, the
 // owner can sleep. While something other than normal operation is in progress, that is at once: the
 // owner then calls Tick every few milliseconds.
@@ -8,10 +10,11 @@ package paxos
 // heartbeats.
 func (c *Core) NextDeadline() Time {
 	switch {
-	case c.ended || c.fencing || c.status != Normal || c.xfer.active() || !c.hasLeader() || c.loss.running():
+	case !c.inNormalOperation():
 		return c.now
-	case c.leads():
-		return c.leaderDeadline()
+	case c.leads(): // when something must be sent, or sent again
+		at := min(c.heartbeatDue(), c.delayedUntil())
+		return c.followers.resendDeadline(c.reads.deadline(at), c.log.last())
 	}
 	if _, at, ok := c.fitness.NextProbe(); ok {
 		return min(at, c.detector.heard.Add(c.cfg.Timing.Election+1))
@@ -19,14 +22,21 @@ func (c *Core) NextDeadline() Time {
 	return c.detector.heard.Add(c.cfg.Timing.Election + 1)
 }
 
-// leaderDeadline returns when something must be sent, or sent again.
-func (c *Core) leaderDeadline() Time {
-	at := c.heartbeatDue()
+// inNormalOperation reports whether this replica leads, or follows a live leader, and nothing else
+// is in progress.
+func (c *Core) inNormalOperation() bool {
+	return !c.ended && !c.fencing && c.status == Normal && !c.xfer.active() && c.hasLeader() && !c.loss.running()
+}
+
+// delayedUntil returns when a Ready asks for the next write, or logs an entry that the throttle
+// holds back.
+func (c *Core) delayedUntil() Time {
+	at := Time(math.MaxInt64)
 	if due, ok := c.writeDue(); ok {
-		at = min(at, due)
+		at = due
 	}
-	if next := c.followers.nextEntryAt(); c.lead.queue.len() > 0 && c.now < next {
-		at = min(at, next)
+	if c.lead.queue.len() > 0 && c.now < c.followers.nextEntryAt() {
+		at = min(at, c.followers.nextEntryAt())
 	}
-	return c.followers.resendDeadline(c.reads.deadline(at), c.log.last())
+	return at
 }

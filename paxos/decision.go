@@ -100,6 +100,7 @@ func (c *Core) mayDecide() error {
 // their state. This replica's requests then inform the other members. The group serves again when
 // all have received the decision. After the last generation it fails with [ErrLastGeneration].
 func (c *Core) AcceptLoss(now Time) error {
+	c.agenda.open()
 	c.now = now
 	best, err := c.BestCopy()
 	if err != nil {

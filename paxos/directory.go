@@ -89,6 +89,7 @@ func (c *Config) place(p *Promise) error {
 
 // SetKeep replaces [Limits.KeepBytes] and [Limits.PinBytes].
 func (c *Core) SetKeep(keepBytes, pinBytes int) {
+	c.agenda.open()
 	c.cfg.Limits.KeepBytes, c.cfg.Limits.PinBytes = max(keepBytes, 0), max(pinBytes, 0)
 	c.cfg.Limits.setDefaults()
 }

@@ -45,6 +45,7 @@ func (c *Core) OnDisk(now Time, v View, op Op) {
 	if v == d.view && op == d.op {
 		return
 	}
+	c.agenda.openLog()
 	c.now = now
 	before := c.heldOnDisk()
 	d.view, d.op = v, op
@@ -78,12 +79,16 @@ func (c *Core) DiskOp() Op {
 // the ops up to urgent, so these are written without a pause. Zero means none. The next call of
 // Ready asks for the write if it is due.
 func (c *Core) AwaitDisks(wanted, urgent Op) {
-	c.lead.disks.wanted, c.lead.disks.urgent = wanted, urgent
+	if w := &c.lead.disks; wanted != w.wanted || urgent != w.urgent {
+		c.agenda.openLog()
+		w.wanted, w.urgent = wanted, urgent
+	}
 }
 
 // WriteLog lets a leader ask for a write of its whole log with the next Ready, even if the last
 // write is not done. The request then travels together with the last entries.
 func (c *Core) WriteLog() {
+	c.agenda.openLog()
 	if c.cfg.async() && c.serving() {
 		c.lead.disks.atOnce = c.log.last()
 	}

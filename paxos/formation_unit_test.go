@@ -123,6 +123,7 @@ func TestOtherEpochsAreIgnored(t *testing.T) {
 	g := quietGroup(t, 3, DefaultLimits())
 	c := g.hosts[1].core
 	c.formation.Epoch, c.promised, c.lastNormal = generation(1), generation(1).First(), generation(1).First()
+	c.isLeader = c.members.leads(c.lastNormal)
 	before := c.State()
 	for i, f := range strangeFrames() {
 		if f.Kind == wire.KindForm || f.Kind == wire.KindFormReply || !f.Kind.Known() {

@@ -256,7 +256,9 @@ func (g *group) carryOut(h *host) {
 			h.core.SetLevel(feature.Members)
 		}
 		base, kept := h.core.log.base, h.core.log.kept
+		due := h.core.Due() || !h.core.agenda.steady
 		r := h.core.Ready()
+		g.auditor.demand(due || r.Empty(), "replica %d has duties without an event: %+v", h.id, r)
 		if g.named {
 			g.auditor.stepped(h) // members change in Ready
 		} else {

@@ -71,6 +71,7 @@ func (c *Core) tickLeading() {
 	if c.now >= c.heartbeatDue() {
 		c.sendHeartbeat()
 	}
+	c.followers.adjustThrottle(c.now, &c.log)
 	c.lead.stall.observe(c.now, c.log.chosen, c.log.last())
 	if c.reads.timedOut(c.now, c.followers.roundTrip()) {
 		c.send(Everyone, c.reads.probe(c.lastNormal))
@@ -156,7 +157,7 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 	c.presence.strain.patience.learn(hb.Patience)
 	c.fitness.Learn(c.now, hb.Findings)
 	c.claims.learn(&c.members, claimsIn(m.View, hb.Claims))
-	c.learnChosen(m.Chosen)
+	c.log.learnChosen(m.Chosen)
 	held, counts := c.durable()
 	// A heartbeat for an earlier incarnation has waited in the socket while the data was loaded.
 	current := hb.Vector[c.cfg.Self] == c.incarnation

@@ -158,6 +158,7 @@ func (c *Core) Synced(now Time, v View, op Op) {
 	if c.ended || !c.status.journals() || v != c.lastNormal || v == j.view && op <= j.synced {
 		return
 	}
+	c.agenda.openLog()
 	j.view, j.synced = v, op
 	c.countDurable()
 	c.check()
@@ -174,6 +175,7 @@ func (c *Core) DiskLags(now Time, lags bool) {
 	if c.ended || lags == j.lags {
 		return
 	}
+	c.agenda.open()
 	if j.lags = lags; lags {
 		j.view, j.synced = c.lastNormal, c.log.last()
 	} else {

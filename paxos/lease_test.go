@@ -103,6 +103,7 @@ func (e *explorer) suspectAtOnce(h *host) {
 		return
 	}
 	c.now = h.clock(e.now)
+	c.agenda.open()
 	c.leaveView(c.promised + 1)
 	e.auditor.stepped(h)
 	e.carryOut(h)

@@ -25,7 +25,12 @@ type groupLevel struct {
 }
 
 // SetLevel sets the feature level of the applied state. Recovering replicas are told.
-func (c *Core) SetLevel(l wire.Level) { c.level.applied = l }
+func (c *Core) SetLevel(l wire.Level) {
+	if l != c.level.applied {
+		c.agenda.open()
+		c.level.applied = l
+	}
+}
 
 // KnowsLevel reports whether this replica may take part in a group of that feature level.
 func (c *Core) KnowsLevel(l wire.Level) bool { return l <= c.cfg.Levels.Known }
@@ -50,4 +55,7 @@ func (c *Core) CommonLevel() wire.Level {
 // Leave gives up the state of this replica, because the log or a snapshot has a feature level that
 // the replica does not know. The replica starts again, in a new incarnation. The other members then
 // tell it the level, and it stays out.
-func (c *Core) Leave() { c.end(Recovering) }
+func (c *Core) Leave() {
+	c.agenda.open()
+	c.end(Recovering)
+}

@@ -123,3 +123,11 @@ func (c *Core) KeptBytes() int { return c.log.kept }
 
 // Body returns the body of an op, or nil if the replica does not hold it.
 func (c *Core) Body(op Op) []byte { return c.log.body(op) }
+
+// learnChosen raises the chosen op to the one that the leader reports, as far as this log reaches.
+func (l *oplog) learnChosen(op Op) { l.chosen = max(l.chosen, min(op, l.last())) }
+
+// windowOpen reports whether another op may be in flight.
+func (l *oplog) windowOpen(limits *Limits) bool {
+	return l.last()-l.chosen < Op(limits.Window) && !l.exceeds(l.chosen, l.last(), windowBytes)
+}

@@ -58,6 +58,7 @@ var mistakes = []struct {
 	{"longest-log-wins", "voter_tail", false},
 	{"join-without-log", "late_follower", false},
 	{"never-silent", "deaf_leader", false},
+	{"proposal-is-no-event", "idle", true},
 	{"deaf-disturbs", "deaf_follower", false},
 	{"alone-climbs", "deaf_in_change", false},
 	{"await-recovering", "recovering_successor_skipped", false},

@@ -86,6 +86,7 @@ func TestProposalsAreReadBeforeAVote(t *testing.T) {
 	g.startFormed()
 	g.passAll(30 * wire.Millisecond)
 	h := g.hosts[1]
+	h.core.agenda.open()
 	h.core.leaveView(1)
 	h.core.RecordAcked(g.now, proposalOf("one/a")) // the fence has found it
 	h.core.Drained(g.now, 0)

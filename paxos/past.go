@@ -23,6 +23,7 @@ const generationJump = 64
 
 // SetPast replaces [Config.Past].
 func (c *Core) SetPast(p Past) {
+	c.agenda.open()
 	c.cfg.Past = p
 	if c.status == Forming && !c.barred() {
 		c.loss.conclude(c.now, false)

@@ -35,6 +35,7 @@ func (c *Core) Expect(now Time, silence Duration) (announced bool) {
 	if p.extra <= before {
 		return false
 	}
+	c.agenda.open()
 	c.now = now
 	c.sendHeartbeat()
 	return true

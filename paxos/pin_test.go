@@ -61,6 +61,7 @@ func newCatchingUp(t *testing.T, c catchUpCase) *catchingUp {
 		g.ballast, g.room = make([]byte, stateBytes, stateBytes+1<<10), c.room
 	})
 	if !c.firstView {
+		u.hosts[0].core.agenda.open()
 		u.hosts[0].core.leaveView(View(u.n))
 	}
 	if u.run(100, nil); c.keepsState && c.durability != inMemory {

@@ -27,6 +27,7 @@ func (c *Core) SetIdentify(identify func(command []byte) (ir.ID, bool)) {
 // incarnation that [Core.Standing] returns now. The reply to the client may say so after the duties
 // of the next Ready, but see [Config.HoldsReplies].
 func (c *Core) Record(now Time, p ir.Proposal) bool {
+	c.agenda.openLog()
 	c.now = now
 	return c.records() && c.proposals.add(now, &c.log, p)
 }
@@ -40,11 +41,15 @@ func (c *Core) records() bool {
 func (c *Config) savesProposals() bool { return !c.AwaitSync || c.HoldsReplies }
 
 // Settle removes a proposal that the log or the applied state knows.
-func (c *Core) Settle(id ir.ID) { c.proposals.settle(c.now, id) }
+func (c *Core) Settle(id ir.ID) {
+	c.agenda.open()
+	c.proposals.settle(c.now, id)
+}
 
 // RecordAcked records a proposal that the offload has recorded. Its client may know that already.
 // So this is possible while a fence is pending, too, and the next vote contains the proposal.
 func (c *Core) RecordAcked(now Time, p ir.Proposal) {
+	c.agenda.openLog()
 	c.now = now
 	switch {
 	case c.ended:
@@ -61,7 +66,10 @@ func (c *Core) RecordAcked(now Time, p ir.Proposal) {
 func (c *Core) SetTake(take func(cells []wire.Cell) bool) { c.proposals.setTake(take) }
 
 // Free lets the offload use the cells of a proposal that is gone, after the next Ready.
-func (c *Core) Free(cells []wire.Cell) { c.proposals.free(cells) }
+func (c *Core) Free(cells []wire.Cell) {
+	c.agenda.openLog()
+	c.proposals.free(cells)
+}
 
 // offloadsProposals reports whether the offload may record proposals.
 func (c *Core) offloadsProposals() bool {
@@ -81,6 +89,7 @@ func (c *Core) Overdue(now Time) []ir.Proposal {
 
 // Forward sends a proposal to the leader, which handles it like a request of the client.
 func (c *Core) Forward(p ir.Proposal) {
+	c.agenda.open()
 	c.send(c.members.leader(c.lastNormal), frame(wire.KindForward, c.lastNormal, 0, 0, p.Command))
 }
 

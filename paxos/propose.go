@@ -44,6 +44,7 @@ func (c *Core) serving() bool {
 // Propose queues a command for the log. It does not copy the command. A queued command can still be
 // lost; it is chosen only when it is returned in Ready.Chosen.
 func (c *Core) Propose(now Time, command []byte) error {
+	c.agenda.openLog()
 	c.now = now
 	l := &c.lead
 	switch {
@@ -66,10 +67,12 @@ func (c *Core) proposeQueued() {
 		return
 	}
 	l := &c.lead
-	c.followers.adjustThrottle(c.now, &c.log)
+	if l.queue.len() > 0 {
+		c.followers.adjustThrottle(c.now, &c.log)
+	}
 	before := len(c.out.Send)
 	c.proposeStep()
-	for l.queue.len() > 0 && c.windowOpen() && c.now >= c.followers.nextEntryAt() {
+	for l.queue.len() > 0 && c.log.windowOpen(&c.cfg.Limits) && c.now >= c.followers.nextEntryAt() {
 		n, size := c.cut(l.queue.front(l.queue.len()))
 		l.batch = Batch{Proposed: c.Wall(c.now), Commands: l.queue.front(n)}
 		body := batchBody.Append(c.log.cut(size), &l.batch)
@@ -79,14 +82,8 @@ func (c *Core) proposeQueued() {
 		c.appendEntry(body)
 		c.followers.delayNext(c.now, len(body))
 	}
-	c.markBurst(c.out.Send[before:])
+	markBurst(c.out.Send[before:], c.level.applied, c.cfg.Limits.Window)
 	c.startReadRound()
-}
-
-// windowOpen reports whether another op may be in flight.
-func (c *Core) windowOpen() bool {
-	l := &c.log
-	return l.last()-l.chosen < Op(c.cfg.Limits.Window) && !l.exceeds(l.chosen, l.last(), windowBytes)
 }
 
 // cut returns how many of the commands fill the next batch, and an upper bound of its size in

@@ -141,6 +141,7 @@ func (x *readIndex) confirm(to []uint64, m *members) []uint64 {
 // read-index round that starts after the call. The ticket stands for this number of reads.
 // Ready.Confirmed returns it, unless the leadership is lost before.
 func (c *Core) Read(now Time, ticket uint64, reads int) error {
+	c.agenda.openLog()
 	c.now = now
 	if !c.serving() {
 		return ErrNotServing

@@ -83,7 +83,7 @@ func (c *Core) leadChange() {
 			c.handOver(fitter)
 		}
 		return
-	case c.cfg.Name == "" || c.level.applied < feature.Members || d.Next == nil && (d.Leader == "" || d.Leader == c.cfg.Name):
+	case !c.conf.asksLeader() || c.level.applied < feature.Members:
 		c.pause = pause{}
 		return
 	case !c.guests.takeNews(c.now) && !c.pause.active():

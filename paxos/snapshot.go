@@ -89,6 +89,7 @@ func (l *Limits) chunkBytes() int { return max(l.BatchBytes-chunkOverhead, 16) }
 // SendSnapshot sends a part of a snapshot in a burst of datagrams. It also keeps the log after the
 // snapshot for the receiver.
 func (c *Core) SendSnapshot(now Time, r SnapshotRequest, p SnapshotPiece) {
+	c.agenda.open()
 	c.now = now
 	if p.Op < c.log.oldest() || p.Op > c.log.chosen {
 		return // useless, because the entries after it are gone
@@ -153,6 +154,7 @@ func (c *Core) needsSnapshot(m *Message, offset uint64) bool {
 // Staged reports whether the snapshot at op, whose last part was in Ready.Stage, is complete and
 // valid. If not, the transfer begins again after a pause.
 func (c *Core) Staged(now Time, op Op, ok bool) {
+	c.agenda.open()
 	c.now = now
 	if c.xfer.staged(now, op, ok, &c.cfg.Timing) {
 		c.proceed()

@@ -36,6 +36,7 @@ func (s *stopping) forget(r ReplicaID) { s.answered[r], s.turns[r] = 0, 0 }
 // should then wait, and call Stop again every few milliseconds. If Stop returns none and decided is
 // set, the other members now count this replica as gone, until Stop is called without decided.
 func (c *Core) Stop(now Time, turn uint32, decided bool) (missing []ReplicaID) {
+	c.agenda.open()
 	c.now = now
 	s := &c.stopping
 	holds := c.status.hasState() || c.HoldsCopy()

@@ -119,7 +119,7 @@ func (c *Core) Acks(to []Op) (last Op, acks []Op) {
 
 // checkTail panics if an op was appended to a follower's log that was not claimed from the offload.
 func (c *Core) checkTail() {
-	if c.offload.armed && c.status == Normal && !c.members.leads(c.lastNormal) && c.offload.tail != c.log.last() {
+	if c.offload.armed && c.status == Normal && !c.isLeader && c.offload.tail != c.log.last() {
 		violated("the log ends at op %d, but only ops up to %d were claimed from the offload", c.log.last(), c.offload.tail)
 	}
 }

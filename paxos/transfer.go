@@ -180,7 +180,7 @@ func (c *Core) finishExtend() {
 	} else if last < x.have() {
 		c.log.bodies = append(c.log.bodies, x.bodies[last-x.from:]...)
 	}
-	c.learnChosen(x.chosen)
+	c.log.learnChosen(x.chosen)
 	c.detector.reset(c.now, &c.cfg)
 	c.offload.arm(c.log.last())
 	c.acknowledge()

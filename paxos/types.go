@@ -330,11 +330,19 @@ type Ready struct {
 	// OtherLayout has replicas that were found to have another layout of the cluster. An operator
 	// must be informed.
 	OtherLayout []ReplicaID
+	// Steady is no duty. It says that the core is in normal operation, and needs no further Ready
+	// before it is [Core.Due]. Otherwise the owner calls Ready at least once in each iteration.
+	Steady bool
 }
 
 // Empty reports whether there is nothing to do.
 func (r *Ready) Empty() bool {
-	return !r.Fence && r.Journal == nil && !r.Write && r.Persist == nil && len(r.Freed) == 0 && !r.Ended && len(r.Send) == 0 && r.Arm == nil &&
-		r.Restore == 0 && len(r.Chosen) == 0 && r.Begin == 0 && !r.Unstage && len(r.Stage) == 0 && len(r.Snapshots) == 0 &&
-		len(r.Confirmed) == 0 && r.Role == nil && len(r.OtherLayout) == 0 && r.Members == nil && !r.Left && !r.Differs
+	return r.Journal == nil && !r.Write && len(r.Freed) == 0 && len(r.Send) == 0 && len(r.Chosen) == 0 && len(r.Confirmed) == 0 &&
+		r.routine()
+}
+
+// routine reports whether there are only the duties of normal operation.
+func (r *Ready) routine() bool {
+	return !r.Fence && r.Persist == nil && !r.Ended && r.Arm == nil && r.Restore == 0 && r.Begin == 0 && !r.Unstage &&
+		len(r.Stage) == 0 && len(r.Snapshots) == 0 && r.Role == nil && len(r.OtherLayout) == 0 && r.Members == nil && !r.Left && !r.Differs
 }

@@ -261,7 +261,7 @@ func (c *Core) tryTakeOver() {
 func (c *Core) takeOver() {
 	for _, v := range c.change.votes {
 		if v != nil {
-			c.learnChosen(v.chosen)
+			c.log.learnChosen(v.chosen)
 		}
 	}
 	c.appendMerged()

@@ -99,6 +99,7 @@ func (c *Core) Change() Change {
 // The nodes of the missing members then start as new disks, and the group recovers or is lost like
 // any other. It returns false if no such change waits at this replica.
 func (c *Core) PublishMembers() bool {
+	c.agenda.open()
 	waits := !c.ended && c.conf.unsettled() && !c.conf.outdated()
 	c.conf.settled = c.conf.settled || waits
 	return waits
