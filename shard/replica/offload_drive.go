@@ -319,7 +319,7 @@ func (r *Replica) setWakeMode(m WakeMode) {
 // as ordinary frames. The kernel has checked their view and incarnations.
 func (r *Replica) readAcks(t Instant) {
 	o := &r.offload
-	if !o.leads {
+	if !o.leads || !o.awaitsAcks() {
 		return
 	}
 	o.scratch = o.kernel.Acks(o.scratch[:0])
@@ -334,6 +334,17 @@ func (r *Replica) readAcks(t Instant) {
 			Sender: wire.ReplicaID(i), Incarnation: o.term.Vector[i],
 		}})
 	}
+}
+
+// awaitsAcks reports whether a follower has not acknowledged all that the kernel knows. Otherwise
+// the kernel has nothing to count.
+func (o *offloadState) awaitsAcks() bool {
+	for i, op := range o.entered {
+		if op < o.extended && i != int(o.term.Leader) {
+			return true
+		}
+	}
+	return false
 }
 
 // updateOffload gives the kernel the last op of the log, and the acknowledgements that came to user
@@ -400,19 +411,12 @@ func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 	if o.leads {
 		// The kernel counts on the leader's own copy. If the disk lacks that, another follower must
 		// stand in.
-		mode, own := WakeOnChosen, o.extended
-		if r.cfg.AwaitSync && r.cfg.Journal != nil {
-			_, own = r.cfg.Journal.Durable()
-		}
-		if r.lags || own < r.chosenBy(o.entered) {
+		mode := WakeOnChosen
+		if r.lags || r.ownDiskBehind() {
 			mode = WakeAlways
 		}
 		r.setWakeMode(mode)
-		o.scratch = o.kernel.Acks(o.scratch[:0])
-		if mode == WakeAlways && raised(o.scratch, o.entered) {
-			return 0
-		}
-		if len(o.scratch) == len(o.entered) && r.chosenBy(o.scratch) > r.chosenBy(o.entered) {
+		if o.raised() && (mode == WakeAlways || o.chosenBy(o.scratch) > o.chosenBy(o.entered)) {
 			return 0
 		}
 	}
@@ -422,9 +426,23 @@ func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 	return r.dueAt.Sub(now)
 }
 
-// raised reports whether the kernel has counted an acknowledgement that the engine lacks.
-func raised(counted, entered []wire.Op) bool {
-	return len(counted) == len(entered) && !slices.EqualFunc(counted, entered, func(c, e wire.Op) bool { return c <= e })
+// ownDiskBehind reports whether a leader waits for its own disk at an op that f followers hold.
+func (r *Replica) ownDiskBehind() bool {
+	if !r.cfg.AwaitSync || r.cfg.Journal == nil {
+		return false
+	}
+	_, own := r.cfg.Journal.Durable()
+	return own < r.offload.chosenBy(r.offload.entered)
+}
+
+// raised reads the counts into scratch, and reports whether the kernel has counted an
+// acknowledgement that the engine lacks.
+func (o *offloadState) raised() bool {
+	if !o.awaitsAcks() {
+		return false
+	}
+	o.scratch = o.kernel.Acks(o.scratch[:0])
+	return len(o.scratch) == len(o.entered) && !slices.EqualFunc(o.scratch, o.entered, func(c, e wire.Op) bool { return c <= e })
 }
 
 // drainDeadline returns when to read the kernel's log at the latest. The kernel wakes a follower
@@ -443,8 +461,8 @@ func (r *Replica) drainDeadline(now wire.Time) wire.Time {
 }
 
 // chosenBy returns the last op that is chosen if the followers have acknowledged these ops.
-func (r *Replica) chosenBy(acked []wire.Op) wire.Op {
-	return wire.QuorumOp(acked, r.cfg.Self, r.offload.extended)
+func (o *offloadState) chosenBy(acked []wire.Op) wire.Op {
+	return wire.QuorumOp(acked, o.term.Leader, o.extended)
 }
 
 // AfterWait is called after the wait. The replica reads the counts again, and the kernel need not
