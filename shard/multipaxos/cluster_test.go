@@ -264,6 +264,11 @@ func (n *node) turn(in []letter) {
 	}
 	for n.engine != nil && n.carryOut(n.engine.Ready(t)) {
 	}
+	if n.engine != nil {
+		if err := n.engine.CheckDone(); err != nil {
+			c.tb.Fatal(err)
+		}
+	}
 }
 
 func (n *node) reportDisk() {

@@ -70,6 +70,7 @@ type member struct {
 	engine  *multipaxos.Engine
 	disk    replica.Disk
 	inbox   []transport.Datagram
+	calls   calls
 }
 
 func newGroup(tb testing.TB, keys wire.Keys) *group {
@@ -98,7 +99,7 @@ func (g *group) boot(self wire.ReplicaID, disk replica.Disk, offload replica.Off
 	newEngine := func(promise paxos.Promise) (replica.Engine, error) {
 		var err error
 		m.engine, err = g.newEngine(self, promise)
-		return m.engine, err
+		return counted{m.engine, &m.calls}, err
 	}
 	promise, err := replica.Boot(disk, paxos.Promise{Cluster: theCluster, Group: theGroup, Replica: self})
 	if err != nil {

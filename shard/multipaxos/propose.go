@@ -97,7 +97,7 @@ func settled(state *participant.Reader, t participant.Transaction) bool {
 // failed before the leader got them.
 func (e *Engine) remind(t replica.Instant) {
 	for _, p := range e.core.Overdue(t.Now) {
-		if e.awaits(p.Command) {
+		if awaits(&e.decoder, &e.state.Reader, p.Command) {
 			e.core.Forward(p)
 		} else {
 			e.core.Settle(p.ID)
@@ -108,19 +108,19 @@ func (e *Engine) remind(t replica.Instant) {
 // forwarded takes a proposal that a follower misses in its log. The follower may be behind. So the
 // leader ignores what its state has settled, or it would log the same command again and again.
 func (e *Engine) forwarded(t replica.Instant, command []byte) {
-	if e.leader.Leads() && e.awaits(command) {
+	if e.leader.Leads() && awaits(&e.decoder, &e.state.Reader, command) {
 		e.leader.Propose(t.Now, wire.Addr{}, &wire.Proposal{Command: command})
 	}
 }
 
-// awaits reports whether the state may still execute a command.
-func (e *Engine) awaits(command []byte) bool {
-	c, _ := e.decoder.Decode(command)
+// awaits reports whether a state may still execute a command.
+func awaits(d *participant.Decoder, state *participant.Reader, command []byte) bool {
+	c, _ := d.Decode(command)
 	if c != nil {
-		defer e.decoder.Release(c)
+		defer d.Release(c)
 	}
 	t, ok := c.(participant.Transaction)
-	return ok && !settled(&e.state.Reader, t)
+	return ok && !settled(state, t)
 }
 
 // reportLogged tells the leader which of its commands are in the log, and what early replies name.

@@ -41,36 +41,34 @@ func (c *steadyClock) compare(now wire.Time, wall txn.Timestamp) (stepped bool) 
 	return true
 }
 
-// watchSteps makes a leader log the steps of the wall clocks. It runs before the core makes
-// entries.
-func (e *Engine) watchSteps(now wire.Time) {
-	c := &e.steady
-	if e.leader.Wall() == 0 || e.state.Level() < feature.Disks {
+// watch makes a leader log the steps of the wall clocks. It runs before the core makes entries.
+func (c *steadyClock) watch(now wire.Time, core *paxos.Core, state *participant.State) {
+	if state.Level() < feature.Disks {
 		return
 	}
-	wall := txn.Timestamp(e.core.Wall(now))
+	wall := txn.Timestamp(core.Wall(now))
 	if !c.leads {
 		var last txn.Timestamp
-		last, c.shift = e.state.Steady()
+		last, c.shift = state.Steady()
 		if c.leads = true; c.time == 0 {
 			// A clock that is behind the log says nothing about the time that has passed since. If
 			// fewer than a majority are, another one counts.
 			trusted := wall
 			if wall-c.shift < last-times.LeastStep {
-				trusted = txn.Timestamp(e.core.LatestWall(now))
+				trusted = txn.Timestamp(core.LatestWall(now))
 			}
 			c.time, c.at = max(trusted-c.shift, last), now
 		}
 	}
 	if c.compare(now, wall) {
-		e.core.LogStep(int64(c.shift))
+		core.LogStep(int64(c.shift))
 	}
 }
 
-// followSteady reads the steady clock from the last entry, unless that is old.
-func (e *Engine) followSteady(now wire.Time) {
-	if c := &e.steady; !c.leads {
-		if last, shift := e.state.Steady(); e.core.Shows(now, int64(last+shift), times.FreshWithin) {
+// follow reads the steady clock from the last entry, unless that is old.
+func (c *steadyClock) follow(now wire.Time, core *paxos.Core, state *participant.State) {
+	if !c.leads {
+		if last, shift := state.Steady(); core.Shows(now, int64(last+shift), times.FreshWithin) {
 			c.time, c.at = last, now
 		}
 	}

@@ -295,6 +295,16 @@ func (s *hosted) setAlarm() {
 	})
 }
 
+// checkDone fails the run if a turn has left duties, unless the replica stands still.
+func (s *hosted) checkDone() {
+	if s.replica.Left() || s.replica.DiskError() != nil {
+		return
+	}
+	if err := s.engine.CheckDone(); err != nil {
+		s.c.w.fail("%v: %v", s, err)
+	}
+}
+
 // turn runs one step of the replica with all messages that have arrived.
 func (s *hosted) turn() {
 	if s.replica == nil || s.host.paused {
@@ -319,6 +329,7 @@ func (s *hosted) turn() {
 		s.c.w.fail("%v: %v", s, err)
 		return
 	}
+	s.checkDone()
 	s.sleep(max(wire.Microsecond, s.replica.BeforeWait(t.Now)))
 	if s.journal.lags && s.offload != nil && !s.offload.slot.State.Fenced() {
 		s.c.w.fail("%v acknowledges in the kernel, and its disk lags", s)

@@ -1,0 +1,13 @@
+//go:build mutants
+
+package multipaxos_test
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/test/mutant"
+)
+
+func TestMutantsOfReady(t *testing.T) {
+	mutant.Catch(t, "replies-ask-for-more", "the calls of a leader", func() string { return wrongCalls(t) })
+}
