@@ -50,8 +50,8 @@ func pollsTooOften(t *testing.T) (wrong string) {
 				}
 				after := db.Controls().Conn.Stats()
 				readies := after.Coordinator.Readies - before.Coordinator.Readies
-				ticks := after.Coordinator.Ticks - before.Coordinator.Ticks + after.Shared.Ticks - before.Shared.Ticks
-				if readies > 2*calls+idle.turns.Load()+spare || ticks > spare {
+				ticks := after.Coordinator.Ticks - before.Coordinator.Ticks
+				if readies > 2*calls+idle.turns.Load()+spare || ticks > idle.turns.Load()+spare {
 					wrong = fmt.Sprintf("%d calls of %s at %d shards need %d Readies and %d Ticks", calls, c.name, shards, readies, ticks)
 				}
 			}

@@ -136,11 +136,14 @@ func (c *ClientConn) sendTunneled(batch []Datagram) (first error) {
 	now := c.clock.now()
 	for i := range batch {
 		d := &batch[i]
-		if err := sendable(d, d.Addr.Addr().Unmap().Is4(), MaxStreamed); err != nil {
-			first = cmp.Or(first, err)
-			continue
+		p := c.ports[d.Addr]
+		if p == nil || len(d.Data) > MaxStreamed { // a known port has a valid address
+			if err := sendable(d, d.Addr.Addr().Unmap().Is4(), MaxStreamed); err != nil {
+				first = cmp.Or(first, err)
+				continue
+			}
+			p = c.port(d.Addr)
 		}
-		p := c.port(d.Addr)
 		udp, tcp := c.choose(now, p)
 		if udp {
 			c.direct = append(c.direct, *d)

@@ -225,6 +225,15 @@ func (o *Outbox) buffer(n int) []byte {
 	return b
 }
 
+// addLogin tells the Conn under which login a client sends.
+func (o *Outbox) addLogin() {
+	if login := o.cipher.Keys().OfStreams(); login != nil {
+		for i := range o.queue {
+			o.queue[i].login = login
+		}
+	}
+}
+
 // Len returns the number of datagrams that wait for Flush.
 func (o *Outbox) Len() int { return len(o.queue) }
 
@@ -236,10 +245,8 @@ func (o *Outbox) Flush(conn Sender) error {
 	}
 	o.trains, _ = conn.(TrainFinder)
 	o.sealLarge(conn)
-	if login := o.cipher.Keys().OfStreams(); login != nil {
-		for i := range o.queue {
-			o.queue[i].login = login
-		}
+	if o.cipher != nil {
+		o.addLogin()
 	}
 	err := conn.Send(o.queue)
 	for _, b := range o.inUse {

@@ -14,10 +14,10 @@ type ShardClock struct {
 	ahead      atomic.Int64 // nanoseconds by which the shards are ahead of the loop's clock
 }
 
-// record records the time that came with an answer; 0 is none.
+// record records the time that came with an answer.
 func (c *ShardClock) record(now wire.Time, wall int64) {
 	last, off := wire.Time(c.recordedAt.Load()), wall-int64(now)-c.ahead.Load()
-	if wall != 0 && (last == 0 || now.Sub(last) >= times.ClockInterval || max(off, -off) > times.ClockStep) {
+	if last == 0 || now.Sub(last) >= times.ClockInterval || max(off, -off) > times.ClockStep {
 		c.ahead.Store(wall - int64(now))
 		c.recordedAt.Store(int64(now))
 	}

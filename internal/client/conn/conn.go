@@ -83,6 +83,7 @@ type Conn struct {
 	probe     probe
 
 	idle        time.Duration // times.IdleSleep, except in tests
+	dueAt       wire.Time     // the next deadline, at the end of the last turn
 	sleepsUntil wire.Time     // if nothing arrives
 	turnDue     bool          // there is work for another turn at once
 	pace        pace

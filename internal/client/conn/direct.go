@@ -33,7 +33,9 @@ func (c *Conn) tryDirect(k *Call) bool {
 	c.pace.called(now)
 	k.only = true
 	c.begin(now, k)
-	c.coord.Tick(now)
+	if c.coord.HasCalls() || !c.coord.HasReady() { // it waits for a Tick to send something
+		c.coord.Tick(now)
+	}
 	c.flush(now)
 	if !c.parked.Load() && (c.nextDeadline() < c.sleepsUntil || len(c.doubts.calls) > 0) {
 		c.socket.Wake()
@@ -70,9 +72,9 @@ func (c *Conn) receiveDirect(ctx context.Context, k *Call) bool {
 	}
 }
 
-// dueEarly reports whether a deadline, or anything else, is due before the loop ends its sleep.
-func (c *Conn) dueEarly(due wire.Time) bool {
-	return due < c.sleepsUntil || c.coord.AwaitsVotes() && c.sleepsUntil > c.pace.votesDue() || c.turnDue
+// dueEarly reports whether something is due before the loop ends its sleep.
+func (c *Conn) dueEarly() bool {
+	return c.dueAt < c.sleepsUntil || c.coord.AwaitsVotes() && c.sleepsUntil > c.pace.votesDue() || c.turnDue
 }
 
 // park leaves the receiving to the callers, if there is only one call at a time. It returns true

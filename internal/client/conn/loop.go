@@ -77,7 +77,10 @@ func (c *Conn) turn(in []transport.Datagram) nextTurn {
 		c.takeQueue(now)
 	}
 	c.remindOfReaders(now)
-	c.coord.Tick(now)
+	// A deadline that this turn has set is met by the next one, which then follows at once.
+	if len(in) == 0 || now >= c.dueAt || c.coord.HasCalls() {
+		c.coord.Tick(now)
+	}
 	if now >= c.probe.lookAt {
 		c.tickProbe(now)
 		c.poll(now)
@@ -90,12 +93,12 @@ func (c *Conn) turn(in []transport.Datagram) nextTurn {
 	if c.end.Load() != nil || c.closing.Load() && c.shutdown.step(now, c) {
 		return nextTurn{over: true}
 	}
-	due := c.nextDeadline()
-	sleep := c.sleepTime(now, due, len(in) > 0)
+	c.dueAt = c.nextDeadline()
+	sleep := c.sleepTime(now, c.dueAt, len(in) > 0)
 	if !c.parked.Load() {
 		c.sleepsUntil = now.Add(wire.Duration(sleep))
 	}
-	return nextTurn{sleep: sleep, early: c.dueEarly(due)}
+	return nextTurn{sleep: sleep, early: c.dueEarly()}
 }
 
 // awaitCallers lets further calls join the queued ones, and returns the time afterwards. While
@@ -148,8 +151,10 @@ func (c *Conn) receive(now wire.Time, f *wire.Frame) {
 		return
 	}
 	from := coordinator.Target{Group: f.Group, Replica: f.Sender}
-	c.clock.record(now, int64(f.Op))
-	c.placement.Load().clocks[f.Group].record(now, int64(f.Op))
+	if wall := int64(f.Op); wall != 0 { // only a leader tells the time
+		c.clock.record(now, wall)
+		c.placement.Load().clocks[f.Group].record(now, wall)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.coord.Saw(now, f.Group, f.View)

@@ -44,8 +44,6 @@ type Stats struct {
 	Resent uint64
 	// Left counts the callers that have left a merged transaction after it was sent.
 	Left uint64
-	// Ticks counts the calls of [Coordinator.Tick] that had calls to look after.
-	Ticks uint64
 }
 
 // Coordinator is a [coordinator.Coordinator] whose reads and commits share requests. They begin in
@@ -298,24 +296,24 @@ func (c *Coordinator) NoRoom(now wire.Time, class coordinator.Class, groups []wi
 }
 
 // Tick sends the calls that have arrived, and does what [coordinator.Coordinator.Tick] does. It
-// must follow the messages and calls of each turn.
+// must follow the messages and calls of each turn, while [Coordinator.HasCalls].
 func (c *Coordinator) Tick(now wire.Time) {
 	c.now = now
-	if c.hasCalls() {
+	if c.HasCalls() {
 		c.sendCalls(now)
 	}
 	c.due = false
 	c.Coordinator.Tick(now)
 }
 
-// hasCalls reports whether there is a call, or an operation whose callers have left.
-func (c *Coordinator) hasCalls() bool {
+// HasCalls reports whether there is a call, or an operation whose callers have left. Only then must
+// a Tick follow each message.
+func (c *Coordinator) HasCalls() bool {
 	return c.calls.Len() > 0 || len(c.batches) > 0 || len(c.counters) > 0
 }
 
 // sendCalls sends the calls that may go now.
 func (c *Coordinator) sendCalls(now wire.Time) {
-	c.stats.Ticks++
 	c.load.advance(now)
 	c.separateOverdue(now)
 	c.callers() // it counts those in the queues
@@ -409,7 +407,7 @@ func (c *Coordinator) Completions() []coordinator.Completion {
 
 // distributeAll takes the completions of operations, and returns those of calls.
 func (c *Coordinator) distributeAll(done []coordinator.Completion) []coordinator.Completion {
-	if !c.hasCalls() && len(c.out.done) == 0 && len(c.last.done) == 0 {
+	if !c.HasCalls() && len(c.out.done) == 0 && len(c.last.done) == 0 {
 		return done // all have passed through
 	}
 	for i := range done {

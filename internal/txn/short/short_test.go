@@ -206,3 +206,17 @@ func TestTerms(t *testing.T) {
 		}
 	}
 }
+
+func TestRememberedTermsEqualFreshOnes(t *testing.T) {
+	first := (&Terms{Saves: 5, Members: Members{View: 7, Size: 3}}).Append(nil)
+	second := (&Terms{Saves: 5, Members: Members{View: 8, Size: 3}}).Append(nil)
+	var last LastTerms
+	var datagram []byte // it is reused
+	for i, b := range [][]byte{nil, first, first, second, second[:2], second[:2], second, nil, first} {
+		datagram = append(datagram[:0], b...)
+		got, ok := last.Parse(datagram)
+		if want, valid := ParseTerms(b); got != want || ok != valid {
+			t.Errorf("answer %d: %+v and %v, want %+v and %v", i, got, ok, want, valid)
+		}
+	}
+}

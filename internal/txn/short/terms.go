@@ -1,6 +1,7 @@
 package short
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/anodekv/anode/paxos/wire"
@@ -39,6 +40,23 @@ func (t *Terms) Append(dst []byte) []byte {
 		dst = binary.AppendUvarint(dst, uint64(i))
 	}
 	return dst
+}
+
+// LastTerms remembers the terms that were decoded last. Those of a leader rarely change.
+type LastTerms struct {
+	encoded []byte
+	terms   Terms
+}
+
+// Parse is [ParseTerms].
+func (l *LastTerms) Parse(b []byte) (t Terms, ok bool) {
+	if bytes.Equal(b, l.encoded) {
+		return l.terms, true
+	}
+	if t, ok = ParseTerms(b); ok {
+		l.encoded, l.terms = append(l.encoded[:0], b...), t
+	}
+	return t, ok
 }
 
 // ParseTerms decodes the result of [Terms.Append].

@@ -234,14 +234,12 @@ func (c *Coordinator) Saw(now wire.Time, g wire.GroupID, view wire.View) { c.sen
 func (c *Coordinator) Relocate(now wire.Time, g wire.GroupID) { c.sender.Relocate(now, g) }
 
 // Tick sends delayed Commits, and retransmits overdue requests. Before [Coordinator.NextDeadline]
-// it only answers for shards that are removed.
+// it only answers early for shards that are removed.
 func (c *Coordinator) Tick(now wire.Time) {
+	c.stats.Ticks++
 	if len(c.moves.removed) > 0 {
 		c.answerForRemoved(now)
-	} else if due, ok := c.NextDeadline(); !ok || now < due {
-		return
 	}
-	c.stats.Ticks++
 	c.tickMoves(now)
 	c.sendDue(now)
 	c.remind(now)

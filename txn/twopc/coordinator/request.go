@@ -14,6 +14,7 @@ import (
 type request struct {
 	route.Request
 	nonce uint64 // of reads and validations
+	group *group // of the same
 	// known is the group's applied op as it was known before any request of the read was sent.
 	known wire.Op
 	// version is the ownership version that the request names.

@@ -173,8 +173,7 @@ type Stats struct {
 	Withdrawn uint64
 	// Delayed counts the transactions whose Commits could wait for later requests.
 	Delayed uint64
-	// Ticks counts the calls of [Coordinator.Tick] that found something due, and Readies all calls
-	// of [Coordinator.Ready].
+	// Ticks and Readies count the calls of [Coordinator.Tick] and [Coordinator.Ready].
 	Ticks, Readies uint64
 	// Ignored counts ignored messages by reason. Its index is an [Ignored].
 	Ignored [ignoredCount]uint64
