@@ -124,9 +124,15 @@ func wakesTheLoop(t *testing.T) (wrong string) {
 			const calls = 100
 			d := newDistant(t, 2, 3, trip)
 			socket := &wakeCounter{Conn: d.listenAsClient()}
-			db := d.openOn(socket)
+			db, awake := d.openOn(socket), 0
 			for i := range calls {
 				d.must(inUpdate(readAndWrite)(t.Context(), db, d.keyAt(0, fmt.Sprint(i, "a")), d.keyAt(1, fmt.Sprint(i, "b"))))
+				if !db.Controls().Parked() {
+					awake++
+				}
+			}
+			if awake > calls/2 {
+				wrong = fmt.Sprintf("the loop receives the answers of %d of %d calls, at a round trip of %v", awake, calls, trip)
 			}
 			if n := socket.wakes.Load(); n > calls/4 {
 				wrong = fmt.Sprintf("%d calls wake the loop %d times, at a round trip of %v", calls, n, trip)
