@@ -4,6 +4,7 @@ import (
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/replica"
 )
 
 // How a run follows the timeouts that its seed has drawn. No check of safety depends on them.
@@ -41,12 +42,30 @@ func (p Plan) shorten(d wire.Duration) wire.Duration {
 // thinAfter is longer than most runs with the default timeouts.
 const thinAfter = 15 * wire.Second
 
-// pauses returns what is added to the longest pause of a client. A run that waits for long timeouts
-// takes minutes, so its load thins out with its age, unless a script hurries the clients.
+// thinning returns what is added to the pauses between transactions, and between faults. A run that
+// waits for long timeouts takes minutes. A full load would cost too much processor time, and
+// several faults a second would let no election end.
+func (c *cluster) thinning() wire.Duration {
+	if c.plan.allow(0) == 0 {
+		return 0
+	}
+	return max(0, wire.Duration(c.w.now)-thinAfter) / 5
+}
+
+// pauses returns what is added to the longest pause of a client.
 func (s *simulation) pauses() wire.Duration {
-	hurries := s.ledger != nil && s.lull == 0
-	if s.healing() == healing || s.healed || hurries {
+	if hurries := s.ledger != nil && s.lull == 0; hurries || s.healed {
 		return s.lull
 	}
-	return s.lull + max(0, wire.Duration(s.w.now)-thinAfter)/5
+	return s.lull + s.c.thinning()
+}
+
+// steadyOffloads returns the offloads that must do most of their work under a light load. A kernel
+// acknowledges for one loss window after a turn of its replica. If no heartbeat causes a turn in
+// time, the first entry after each pause goes to user space.
+func (p Plan) steadyOffloads() replica.Offloads {
+	if p.async() && p.timing().Heartbeat > p.lossWindow() {
+		return p.Kernel.Offloads &^ replica.OffloadAck
+	}
+	return p.Kernel.Offloads
 }

@@ -124,7 +124,7 @@ func (l *loss) kernelGoesOn() error {
 		return nil
 	}
 	l.c.situations[kernelAfterLoss] += int(did.stored)
-	if err := did.resumed(k.Offloads, l.plan().AwaitSync); err != nil {
+	if err := did.resumed(l.plan().steadyOffloads(), l.plan().AwaitSync); err != nil {
 		return fmt.Errorf("shard %d, after the accepted loss: %w", l.group, err)
 	}
 	return nil

@@ -82,7 +82,7 @@ func (s *simulation) goOn() error {
 	if k.Words != 0 || s.c.mixedKeys() {
 		return nil // its state word may be exhausted, or the leader may have another key
 	}
-	return did.resumed(k.Offloads, s.c.plan.AwaitSync)
+	return did.resumed(s.plan().steadyOffloads(), s.c.plan.AwaitSync)
 }
 
 // offloadWork sums up the work of kernel programs.

@@ -46,7 +46,7 @@ var settings = map[string][][2]string{
 	},
 	"protocol": {
 		{"commit", "`tapir` allows the [fast path](operations.md#commits-in-one-round-trip) of commits, and `log` does not"},
-		{"heartbeat", "the interval of a leader's heartbeats: " + between(minHeartbeat, maxElection/2) + ". A lost message delays an election or a bootstrap by as much"},
+		{"heartbeat", "the interval of a leader's heartbeats: " + between(minHeartbeat, maxElection/2) + ". A lost message delays an election or a bootstrap by as much. Keep it below `loss-window`, or kernels acknowledge no entry that follows a pause"},
 		{"election-timeout", "how long followers wait for a silent leader before they elect a new one: from two heartbeats to " + spelled(maxElection) + ". Choose at least three round trips between the nodes"},
 		{"lease", "the length of a leader's [read lease](operations.md#leases): at least two heartbeats, and less than `election-timeout`. 0s switches leases off"},
 		{"clock-drift", "how much the clocks of two nodes may drift apart, which leases rely on: " + between(minDrift, maxDrift)},
