@@ -51,7 +51,7 @@ func (c *Core) Ready() Ready {
 	}
 	out := c.out
 	steady := out.routine() && c.inNormalOperation() &&
-		(c.agenda.logOnly || !c.pause.active() && c.lead.sealed == nil && !c.conf.changes(c.isLeader))
+		(c.agenda.logOnly || !c.pause.active() && c.lead.sealed == nil && !c.conf.changes(c.isLeader) && !c.fitness.Ails())
 	c.agenda = agenda{steady: steady, done: steady || out.Empty(), until: c.delayedUntil()}
 	out.Steady = steady
 	c.out = Ready{Send: emptied(c.spent.Send), Chosen: emptied(c.spent.Chosen), Confirmed: emptied(c.spent.Confirmed)}

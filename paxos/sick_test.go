@@ -106,6 +106,15 @@ var sickScenarios = map[string]func(*group) string{
 		}
 		return ""
 	},
+	"ailing-leader-steady": func(g *group) string {
+		leader := g.hosts[0]
+		leader.core.DiskLags(leader.clock(g.now), true) // the others stand in, so it stays
+		g.passAll(3 * wire.Second)
+		if !leader.core.Fitness().Ails() || leader.core.Ready().Steady {
+			return fmt.Sprintf("a leader with a slow disk does not look for a successor after each event: %+v", leader.core.Role())
+		}
+		return ""
+	},
 	"write-ends-patience": func(*group) string {
 		g := onDisks(3)
 		g.announce(2000)

@@ -161,6 +161,10 @@ func (m *Member) Unheard() bool { return m.unheard >= window }
 // Avoids reports whether a member should not become the leader.
 func (m *Member) Avoids(r wire.ReplicaID) bool { return (m.findings.Sick | m.findings.Resigned).Has(r) }
 
+// Ails reports whether this member leads, and has found a fault of its own. Whether it has a
+// successor can then change with each request of a client.
+func (m *Member) Ails() bool { return m.Leads && m.judge.verdicts[m.Self].Cause != None }
+
 // Successor returns the member to which this leader should hand over. The other disks stand in for
 // a slow one, so that is a reason only if it stops the leader.
 func (m *Member) Successor(now wire.Time, inStep func(wire.ReplicaID) bool) (wire.ReplicaID, bool) {
