@@ -45,11 +45,11 @@ const thinAfter = 15 * wire.Second
 // thinning returns what is added to the pauses between transactions, and between faults. A run that
 // waits for long timeouts takes minutes. A full load would cost too much processor time, and
 // several faults a second would let no election end.
-func (c *cluster) thinning() wire.Duration {
-	if c.plan.allow(0) == 0 {
+func (p Plan) thinning(now wire.Time) wire.Duration {
+	if p.allow(0) == 0 {
 		return 0
 	}
-	return max(0, wire.Duration(c.w.now)-thinAfter) / 5
+	return max(0, wire.Duration(now)-thinAfter) / 5
 }
 
 // pauses returns what is added to the longest pause of a client.
@@ -57,7 +57,7 @@ func (s *simulation) pauses() wire.Duration {
 	if hurries := s.ledger != nil && s.lull == 0; hurries || s.healed {
 		return s.lull
 	}
-	return s.lull + s.c.thinning()
+	return s.lull + s.plan().thinning(s.w.now)
 }
 
 // steadyOffloads returns the offloads that must do most of their work under a light load. A kernel

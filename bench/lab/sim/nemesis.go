@@ -41,7 +41,7 @@ var faults = []fault{
 }
 
 func (n *nemesis) start() {
-	n.c.w.after(n.gap+n.c.thinning()+n.c.w.between(20*wire.Millisecond, 500*wire.Millisecond), n.inject)
+	n.c.w.after(n.gap+n.c.plan.thinning(n.c.w.now)+n.c.w.between(20*wire.Millisecond, 500*wire.Millisecond), n.inject)
 }
 
 func (n *nemesis) inject() {
