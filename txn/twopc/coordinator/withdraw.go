@@ -16,9 +16,11 @@ import (
 // this file only decide how long keys stay locked, and how often a healthy commit is given up.
 
 const (
-	// calmFactor is how much more time a participant gets while nobody waits for the locks, or
-	// while its leader answers other requests, waits for disks or is overloaded.
+	// calmFactor is how much more time a participant gets while nobody waits for the locks.
 	calmFactor = 4
+	// aliveFactor is the same while its leader answers other requests, waits for disks or is
+	// overloaded. With the withdrawal, the keys are free within half a second.
+	aliveFactor = 3
 	// maxStrikes bounds how often the time for a group doubles.
 	maxStrikes = 3
 )
@@ -133,10 +135,10 @@ func (p *participant) lateAt(now wire.Time, c *Coordinator) (wire.Time, *request
 	case !t.hurried || !t.canWithdraw():
 		return 0, nil
 	case awaitsDisks || refuses: // the disks may hang, and then the log fills
-		return req.Begun().Add(calmFactor*l.patience() + c.Congestion()), req
+		return req.Begun().Add(aliveFactor*l.patience() + c.Congestion()), req
 	}
 	if usual, unheard := c.sender.Unheard(&req.Request); unheard {
-		return usual.Add(calmFactor*l.patience() + c.Congestion()), req
+		return usual.Add(aliveFactor*l.patience() + c.Congestion()), req
 	}
 	return 0, nil
 }

@@ -296,7 +296,7 @@ var promptWithdrawals = []withdrawScenario{
 		s.await(shardA)
 		s.pass(soon)
 		s.want(s.locks(shardA), "slow disks count as an outage")
-		s.pass(2 * soon)
+		s.pass(soon - 10*wire.Millisecond)
 		s.want(!s.locks(shardA), "the key stays locked")
 		s.ends(ResultConflict)
 	}},
