@@ -141,7 +141,11 @@ func (s *shard) step(t *testing.T, d *datadriven.TestData) string {
 		}
 		s.now = s.now.Add(wire.Duration(by))
 		for w := s.m.Overdue(s.now); w != nil; w = s.m.Overdue(s.now) {
-			s.sequence(w.command)
+			if w.command != nil {
+				s.sequence(w.command)
+			} else {
+				s.answer(w) // its client asks again
+			}
 		}
 	default:
 		t.Fatalf("%s: unknown step", d.Pos)

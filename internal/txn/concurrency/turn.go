@@ -192,7 +192,7 @@ func (m *Manager) endSilentTurns(now wire.Time) {
 //
 // A commit, and the reads of an eager run, can wait for a lock themselves. They then travel while
 // the key is still locked. A transaction in doubt may keep its locks for long. The turn then ends,
-// because it would keep the writers of all its other keys waiting, too.
+// because it would keep the writers of all its other keys waiting, too, also at other shards.
 func (m *Manager) Begin(now wire.Time, p *Turn) (e Event, waits bool) {
 	if !p.Granted() {
 		return Event{}, false
@@ -208,7 +208,7 @@ func (m *Manager) Begin(now wire.Time, p *Turn) (e Event, waits bool) {
 		p.yielded = true
 		m.Heard(now, p)
 	case age < m.Silence:
-		return Event{Cause: Key, Key: key}, true
+		return Event{Cause: Key, Key: key, Latest: since.Add(m.Silence)}, true
 	default:
 		m.Remove(p)
 	}

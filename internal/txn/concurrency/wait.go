@@ -31,6 +31,8 @@ type Event struct {
 	Cause Cause
 	Key   []byte
 	Value uint64
+	// Latest, if not 0, ends the wait before the request's own time is over.
+	Latest wire.Time
 }
 
 // Name is equal for the copies of one request. The nonce of a command is its sequence number.
@@ -180,6 +182,9 @@ func (q *waitQueue) readsWait(at txn.Write) (found bool) {
 
 // Wait lets a request wait for an event.
 func (m *Manager) Wait(w *Waiter, e Event) {
+	if e.Latest != 0 {
+		w.Until = min(w.Until, e.Latest)
+	}
 	e.Key = bytes.Clone(e.Key)
 	m.noteWaitingWriter(w, e)
 	m.waiting.add(w, e)

@@ -237,6 +237,17 @@ var turnStories = []story{
 		o.flush()
 		o.says(3, txn.StatusCommitted, false)
 	}},
+	{"also if the turn has begun to wait before the doubt", "turn-outwaits-doubt", func(t *testing.T) {
+		o := newPeer(t)
+		o.do(wire.KindPrepare, among(2, writes("a1"), 5))
+		o.after(times.DefaultRecoverAfter * 3 / 4)
+		o.take(1, turn.ForMoment, "a", "")
+		o.after(times.DefaultRecoverAfter / 4)
+		o.take(1, turn.ForMoment, "a", "") // the retransmission
+		o.send(wire.KindSubmit, submitHere(3, writes("a2")))
+		o.flush()
+		o.says(3, txn.StatusCommitted, false)
+	}},
 	{"a moment waits for an older commit, and for no run", "moment-waits-for-run moment-yields", func(t *testing.T) {
 		o := newOne(t)
 		o.take(1, turn.ForRun, "a", "a")
