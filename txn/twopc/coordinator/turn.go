@@ -32,6 +32,15 @@ func (t *openTurn) spreadsOutage(now wire.Time, c *Coordinator, needs []wire.Gro
 	return down && slices.ContainsFunc(t.groups, func(g wire.GroupID) bool { return g != cause.Group })
 }
 
+// isIgnored reports whether a turn at several groups waits for one that says nothing about it. A
+// leader whose log stands still does that, while it answers other requests.
+func (t *openTurn) isIgnored(now wire.Time, c *Coordinator) bool {
+	return len(t.groups) > 1 && slices.ContainsFunc(t.asking.requests, func(req *request) bool {
+		usual, unheard := c.sender.Unheard(&req.Request)
+		return unheard && now >= usual.Add(c.group(req.Group.ID).lateness.patience())
+	})
+}
+
 // turns are the open turns, by rank. dueAt is when to look after them.
 type turns struct {
 	open  []*openTurn
@@ -159,7 +168,7 @@ func (c *Coordinator) tickTurns(now wire.Time) {
 			c.EndTurn(t.rank)
 		case !waits && t.spreadsOutage(now, c, t.needs):
 			c.EndTurn(t.rank)
-		case waits && t.spreadsOutage(now, c, t.groups):
+		case waits && (t.spreadsOutage(now, c, t.groups) || t.isIgnored(now, c)):
 			c.cancelRead(t.asking)
 			c.EndTurn(t.rank)
 		default:

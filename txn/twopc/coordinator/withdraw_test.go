@@ -8,6 +8,7 @@ import (
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/test/mutant"
 	"github.com/anodekv/anode/internal/txn/client/times"
+	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -323,6 +324,21 @@ var promptWithdrawals = []withdrawScenario{
 		}
 		s.want(!s.locks(shardA), "the key stays locked")
 		s.ends(ResultConflict)
+	}},
+	{"a turn ends if a shard answers only other reads", "ignored-turn-waits", func(s *story) {
+		s.delay(func(m message) bool {
+			var r txn.ReadRequest
+			return m.to == shardB && m.kind == wire.KindRead && txn.ReadRequestBody.Decode(m.body, &r) == nil && r.Turn != 0
+		})
+		request := turn.Request{Rank: 1, Purpose: turn.ForMoment, Length: wire.Second, Parts: []turn.Part{{Group: shardA}, {Group: shardB}}}
+		asked := s.call(owner, func(c *Coordinator, token uint64) { c.TakeTurn(s.now, token, &request) })
+		for i := range 30 {
+			s.pass(10 * wire.Millisecond)
+			s.call(owner, func(c *Coordinator, token uint64) { c.Read(s.now, token, [][]byte{s.key("other", shardB)}, true) })
+			_, ended := s.done[asked]
+			s.want(i != 9 || !ended, "a short delay ends the turn")
+			s.want(i != 29 || ended, "the turn stays")
+		}
 	}},
 	{"recovery binds nothing before it has seen all votes", "binds-before-all-votes", func(s *story) {
 		s.delay(down(shardB))
