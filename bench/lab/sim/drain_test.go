@@ -28,9 +28,13 @@ func storedWithoutAMessage() error {
 		for _, group := range s.c.groups {
 			for _, f := range group {
 				if waited < enough && f.offload != nil && len(f.inbox) == 0 && !f.turning && f.offload.slot.Pending() > 0 && !f.offload.slot.State.Fenced() {
-					claimed := f.replica.Offload().Claimed
+					before := f.replica.Offload()
 					f.turn()
-					claimed = f.replica.Offload().Claimed - claimed // by user space, in this turn
+					after := f.replica.Offload()
+					if after.ClaimsLost > before.ClaimsLost {
+						continue // the kernel has stored an entry during the turn
+					}
+					claimed := after.Claimed - before.Claimed // by user space, in this turn
 					if n := f.offload.slot.Pending() - int(claimed); n > 0 {
 						s.w.fail("%v: %d entries are still not taken in", f, n)
 					}
