@@ -3,13 +3,15 @@ package multipaxos
 import (
 	"errors"
 	"fmt"
+
+	"github.com/anodekv/anode/paxos/wire"
 )
 
 // CheckDone looks for work that no event has asked for. Tests and the simulator call it when all
 // duties are carried out. It asks the core and the leader for their duties although none are due,
 // and compares what the leader was told with a fresh computation. After an error the engine must
 // not be used.
-func (e *Engine) CheckDone() error {
+func (e *Engine) CheckDone(now wire.Time) error {
 	if e.core.Due() || e.leader.Due() {
 		return errors.New("the last Ready has not asked for another one")
 	}
@@ -24,6 +26,9 @@ func (e *Engine) CheckDone() error {
 	}
 	if r := e.core.Ready(); !r.Empty() {
 		return fmt.Errorf("the core has duties without an event: %+v", r)
+	}
+	if at, ok := e.leader.NextDeadline(); ok && at <= now {
+		return nil // it has asked for a tick
 	}
 	if p := e.leader.Ready(); len(p.Propose)+len(p.Ask)+len(p.Replies) > 0 || p.Write || p.Confirm.Number != 0 {
 		return fmt.Errorf("the leader has duties without an event: %+v", p)

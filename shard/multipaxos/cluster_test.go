@@ -265,7 +265,7 @@ func (n *node) turn(in []letter) {
 	for n.engine != nil && n.carryOut(n.engine.Ready(t)) {
 	}
 	if n.engine != nil {
-		if err := n.engine.CheckDone(); err != nil {
+		if err := n.engine.CheckDone(t.Now); err != nil {
 			c.tb.Fatal(err)
 		}
 	}

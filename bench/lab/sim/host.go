@@ -296,11 +296,11 @@ func (s *hosted) setAlarm() {
 }
 
 // checkDone fails the run if a turn has left duties, unless the replica stands still.
-func (s *hosted) checkDone() {
+func (s *hosted) checkDone(now wire.Time) {
 	if s.replica.Left() || s.replica.DiskError() != nil {
 		return
 	}
-	if err := s.engine.CheckDone(); err != nil {
+	if err := s.engine.CheckDone(now); err != nil {
 		s.c.w.fail("%v: %v", s, err)
 	}
 }
@@ -329,7 +329,7 @@ func (s *hosted) turn() {
 		s.c.w.fail("%v: %v", s, err)
 		return
 	}
-	s.checkDone()
+	s.checkDone(t.Now)
 	s.sleep(max(wire.Microsecond, s.replica.BeforeWait(t.Now)))
 	if s.journal.lags && s.offload != nil && !s.offload.slot.State.Fenced() {
 		s.c.w.fail("%v acknowledges in the kernel, and its disk lags", s)
