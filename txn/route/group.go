@@ -29,7 +29,8 @@ type Group struct {
 	namedSince, namedAt wire.Time
 	// stuckSince is when the group last answered a request, or got one while it had none.
 	stuckSince wire.Time
-	// servedAt is when a leader that serves last said something about a request.
+	// servedAt is when the leader last answered a request for the first time. One whose disks hang
+	// still refuses requests, and repeats provisional answers.
 	servedAt wire.Time
 	// denied is the last view whose leader has named an older one, until a request is answered. Up
 	// to that view replicas may name each other, so their hints are followed only after a pause.

@@ -49,6 +49,8 @@ type Request struct {
 	waitsAgain bool
 	// missedSince is when the first copy has failed after the leader's last word about it, or 0.
 	missedSince wire.Time
+	// answered means that the leader has answered, perhaps provisionally.
+	answered bool
 	// excused means that a copy of a held request has timed out.
 	excused bool
 	// awaitsDisks means that the leader has the request, and the answer waits for disks.
@@ -85,7 +87,10 @@ func (r *Request) Outstanding() int { return r.outstanding }
 
 // Answered records that a replica has processed the request, which only a leader does.
 func (r *Request) Answered(now wire.Time, by wire.ReplicaID) {
-	r.reached(now)
+	if !r.answered {
+		r.answered, r.Group.servedAt = true, now
+	}
+	r.reached()
 	r.foundLeader(now, by)
 }
 

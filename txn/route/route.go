@@ -139,7 +139,7 @@ func (s *Sender) add(now wire.Time, r *Request) {
 	}
 	r.Group.requests = append(r.Group.requests, r)
 	r.timer, r.begun, r.stopwatch = noTimer, now, stopwatch{running: true, all: &s.congestion}
-	r.missedSince = 0
+	r.missedSince, r.answered = 0, false
 	s.Stats.Sent++
 }
 
@@ -310,7 +310,7 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 		s.findLeader(now, r, by, why)
 		return true
 	}
-	r.reached(now)
+	r.reached()
 	switch why.Reason {
 	case txn.ReasonWaited:
 		r.Group.heard(now, by)

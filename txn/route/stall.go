@@ -41,10 +41,9 @@ func (r *Request) missed(now wire.Time) {
 }
 
 // reached records that a leader that serves has said something about a request.
-func (r *Request) reached(now wire.Time) {
+func (r *Request) reached() {
 	r.progress.stall.lasts = false
 	r.missedSince = 0
-	r.Group.servedAt = now
 }
 
 // Stalls reports whether the group of a request stalls. It also returns when the answer would have

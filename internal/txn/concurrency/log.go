@@ -73,6 +73,9 @@ func (l *log) lastOf(matches func(*Command) bool) uint64 {
 	return 0
 }
 
+// LastLogged returns the number of the last command in the log that is not applied, or 0.
+func (m *Manager) LastLogged() uint64 { return m.log.lastOf(func(*Command) bool { return true }) }
+
 // Logged says that a command is appended to the log. It must stay as it is until [Manager.Applied]
 // or [Manager.Drop]. If mayClaim is false, nobody waits for it.
 func (m *Manager) Logged(now wire.Time, c *Command, mayClaim bool) {

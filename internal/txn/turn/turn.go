@@ -48,6 +48,9 @@ const (
 	Awaited
 	// Announce says what the transaction of a pipelined turn is about to write.
 	Announce
+	// Probe asks whether the shard could commit a last Prepare now. The leader answers when it is
+	// confirmed, and its log is on disk.
+	Probe
 )
 
 // An announcement has at most maxAnnounced writes, with maxAnnouncedBytes of keys and values.

@@ -107,8 +107,8 @@ func (t *transaction) sendLast(now wire.Time, c *Coordinator) {
 }
 
 // probeLast asks the last participant whether it serves, unless it has just done so. Its Prepare
-// cannot be withdrawn, so one that went to a dead shard would keep all other keys locked. The probe
-// is a linearizable read without keys.
+// cannot be withdrawn, so one that went to a dead shard would keep all other keys locked. So
+// would one whose disks hang.
 func (t *transaction) probeLast(now wire.Time, c *Coordinator, margin wire.Duration) {
 	g := t.last.group
 	if t.probe != nil || !t.withdrawal.offered || c.sender.JustServed(now, g.route, margin) {
@@ -117,7 +117,8 @@ func (t *transaction) probeLast(now wire.Time, c *Coordinator, margin wire.Durat
 	c.nonce++
 	req := c.pool.getRequest()
 	req.Kind, req.Group, req.nonce, req.prober, req.version = wire.KindRead, g.route, c.nonce, t, t.last.version
-	req.Body = txn.ReadRequestBody.Append(req.Body, &txn.ReadRequest{Nonce: req.nonce, Linearizable: true, Ownership: req.version})
+	req.Body = txn.ReadRequestBody.Append(req.Body, &txn.ReadRequest{Nonce: req.nonce, Purpose: turn.Probe, Ownership: req.version})
+	req.Held = true
 	t.probe, c.requests[req.nonce] = req, req
 	c.sender.Send(now, &req.Request)
 }

@@ -446,7 +446,29 @@ var promptWithdrawals = []withdrawScenario{
 		s.want(!s.locks(shardA), "the key stays locked")
 		s.ends(ResultConflict)
 	}},
-	{"and so does one that has waited for the other votes", "last-trusts-old-answer", func(s *story) {
+	{"a shard whose disks hang answers no probe", "probe-ignores-disks", func(s *story) {
+		s.heat(shardB)
+		s.shards[shardB].hangs = true
+		s.write(outsider, "other", shardB)
+		s.pass(wire.Second)
+		s.begin(shardA, shardB)
+		s.await(shardA)
+		s.pass(2 * soon)
+		s.want(!s.locks(shardA), "the key stays locked")
+		s.ends(ResultConflict)
+	}},
+	{"nor does its repeated answer spare one", "repeated-answer-spares-probe", func(s *story) {
+		s.shards[shardB].hangs = true
+		s.write(owner, "other", shardB, shardC)
+		s.pass(soon)
+		s.heat(shardB)
+		for s.sent = nil; !slices.ContainsFunc(s.sent, func(m message) bool { return m.from == shardB && m.kind == wire.KindTxnReply }); {
+			s.pass(wire.Millisecond)
+		}
+		s.begin(shardA, shardB)
+		s.want(s.clients[owner].Stats().Last == 0, "the last Prepare is sent")
+	}},
+	{"an idle client also probes if it has waited for the other votes", "last-trusts-old-answer", func(s *story) {
 		s.heat(shardB)
 		s.delay(func(m message) bool { return m.from == shardA })
 		s.begin(shardA, shardB)

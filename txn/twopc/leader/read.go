@@ -39,6 +39,7 @@ type read struct {
 	// asks means that the client asks the followers, and short that the leader relies on it.
 	asks, short bool
 	small       bool // see [txn.ReadRequest]
+	probe       bool // see turn.Probe
 }
 
 // readID is equal for the copies of one read.
@@ -140,6 +141,8 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 	l.meter.countRead(l.now, r)
 	switch {
 	case r.time != 0: // it waits for the clock
+	case r.probe:
+		r.after = l.order.LastLogged()
 	case r.scan != nil:
 		r.after = l.order.Promised(nil, &txn.Work{Ranges: []txn.Range{{Start: r.scan.Start, End: r.scan.End}}})
 	default:
@@ -190,6 +193,11 @@ func (l *Leader) answerOrWait(r *read, w *waiter) {
 		l.waitRead(r, w, concurrency.Event{Cause: concurrency.Log, Value: r.after})
 	case r.place != nil:
 		l.answerTurn(r, w)
+	case r.probe && l.held.areLate(l.now):
+		l.refuseRead(r, &waitsForDisks)
+	case r.probe:
+		l.hurry(l.state.Applied())
+		l.replyFromDisk(r.from, wire.KindReadReply, func(to []byte) []byte { return txn.ReadReplyBody.Append(to, &txn.ReadReply{Nonce: r.nonce}) })
 	case r.work != nil:
 		l.answerValidation(r)
 	case r.time != 0 && !l.canReadAt(r, w): // it waits or was refused

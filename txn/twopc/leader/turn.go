@@ -27,6 +27,9 @@ func (l *Leader) readWithPurpose(r *read, m *txn.ReadRequest) {
 	switch {
 	case m.Purpose <= turn.ForMoment:
 		l.askForTurn(r, m, p)
+	case m.Purpose == turn.Probe:
+		r.probe = true
+		l.admitRead(r, l.decoder.CheckKeysAt(nil, r.ownership), true)
 	case l.users.forbids(r):
 	case m.Purpose == turn.KeepVersions:
 		l.keepVersions(m)
