@@ -201,7 +201,7 @@ func (m *Manager) Begin(now wire.Time, p *Turn) (e Event, waits bool) {
 		return Event{Cause: Log, Value: n}, true
 	}
 	key, since, locked := m.oldestWriter(p)
-	passed := locked && m.letPass(p, key)
+	passed := locked && m.waiting.letPass(p, key)
 	goesAhead := p.Purpose == turn.ForCommit || p.Purpose == turn.ForRun && p.Eager && !p.Pipelined && !passed
 	switch age := now.Sub(since); {
 	case !locked, goesAhead && age < m.Silence/2:
@@ -217,8 +217,8 @@ func (m *Manager) Begin(now wire.Time, p *Turn) (e Event, waits bool) {
 
 // letPass lets the Submits that wait for a locked key go before a turn, once. Otherwise they would
 // never find the key free while one turn follows the other. It reports whether there are any.
-func (m *Manager) letPass(p *Turn, key []byte) (some bool) {
-	for _, w := range m.waiting.at(&txn.Work{Reads: []txn.Read{{Key: key}}}) {
+func (q *waitQueue) letPass(p *Turn, key []byte) (some bool) {
+	for _, w := range q.at(&txn.Work{Reads: []txn.Read{{Key: key}}}) {
 		if w.Kind == wire.KindSubmit && !p.yielded {
 			w.command.passes, some = p, true
 		}
