@@ -88,7 +88,8 @@ func (r *Request) Outstanding() int { return r.outstanding }
 // Answered records that a replica has processed the request, which only a leader does.
 func (r *Request) Answered(now wire.Time, by wire.ReplicaID) {
 	if !r.answered {
-		r.answered, r.Group.servedAt = true, now
+		r.answered = true
+		r.Group.servedAt, r.progress.stall.waitsSince = now, now
 	}
 	r.reached()
 	r.foundLeader(now, by)

@@ -19,6 +19,8 @@ type stall struct {
 	// cause is that of the last request that has failed, at failedAt.
 	cause    Cause
 	failedAt wire.Time
+	// waitsSince is when the first open request was sent, or when one last got its first answer.
+	waitsSince wire.Time
 }
 
 // add counts a new request. A stall goes on through a pause between two requests, so that calls
@@ -26,6 +28,9 @@ type stall struct {
 func (s *stall) add(now wire.Time, pause wire.Duration) {
 	if s.lasts && s.open == 0 && now.Sub(s.failedAt) > pause {
 		s.lasts = false
+	}
+	if s.open == 0 {
+		s.waitsSince = now
 	}
 	s.open++
 }
@@ -82,11 +87,11 @@ func (s *Sender) stalled(now wire.Time, p *progress, patience wire.Duration) (Ca
 }
 
 // JustServed reports whether a group has served this sender within the time of a retransmission
-// and a further margin.
+// and a further margin. Answers to reads do not make up for commands that wait longer.
 func (s *Sender) JustServed(now wire.Time, g *Group, margin wire.Duration) bool {
-	stall := &g.commands.stall
-	if stall.lasts && stall.open > 0 {
+	stall, within := &g.commands.stall, s.cfg.Retry+2*s.usual(&g.commands.latency)+margin
+	if stall.open > 0 && (stall.lasts || now.Sub(stall.waitsSince) > within) {
 		return false
 	}
-	return now.Sub(g.servedAt) <= s.cfg.Retry+2*s.usual(&g.commands.latency)+margin
+	return now.Sub(g.servedAt) <= within
 }

@@ -457,7 +457,7 @@ var promptWithdrawals = []withdrawScenario{
 		s.want(!s.locks(shardA), "the key stays locked")
 		s.ends(ResultConflict)
 	}},
-	{"nor does its repeated answer spare one", "repeated-answer-spares-probe", func(s *story) {
+	{"neither a repeated answer nor a read spares it one", "repeated-answer-spares-probe read-spares-probe", func(s *story) {
 		s.shards[shardB].hangs = true
 		s.write(owner, "other", shardB, shardC)
 		s.pass(soon)
@@ -465,6 +465,7 @@ var promptWithdrawals = []withdrawScenario{
 		for s.sent = nil; !slices.ContainsFunc(s.sent, func(m message) bool { return m.from == shardB && m.kind == wire.KindTxnReply }); {
 			s.pass(wire.Millisecond)
 		}
+		s.call(owner, func(c *Coordinator, token uint64) { c.Read(s.now, token, [][]byte{s.key("free", shardB)}, true) })
 		s.begin(shardA, shardB)
 		s.want(s.clients[owner].Stats().Last == 0, "the last Prepare is sent")
 	}},
