@@ -125,6 +125,7 @@ func (p *participant) lateAt(now wire.Time, c *Coordinator) (wire.Time, *request
 	usual, stalls := c.sender.Stalls(&req.Request)
 	awaitsDisks := p.provisional || req.Cause.Reason == txn.ReasonWaited
 	refuses := req.Cause.Reason == txn.ReasonOverloaded
+	unheardAt, unheard := c.sender.Unheard(&req.Request)
 	switch {
 	case stalls && l.unanswered > 0: // another transaction has waited long enough
 		return now, req
@@ -132,15 +133,14 @@ func (p *participant) lateAt(now wire.Time, c *Coordinator) (wire.Time, *request
 		return usual.Add(l.patience()), req
 	case stalls:
 		return usual.Add(calmFactor * l.patience()), req
-	case !t.hurried || !t.canWithdraw():
+	case !t.hurried || !t.canWithdraw() || !awaitsDisks && !refuses && !unheard:
 		return 0, nil
+	case l.unanswered > 0:
+		return now, req
 	case awaitsDisks || refuses: // the disks may hang, and then the log fills
 		return req.Begun().Add(aliveFactor*l.patience() + c.Congestion()), req
 	}
-	if usual, unheard := c.sender.Unheard(&req.Request); unheard {
-		return usual.Add(aliveFactor*l.patience() + c.Congestion()), req
-	}
-	return 0, nil
+	return unheardAt.Add(aliveFactor * l.patience()), req
 }
 
 // blame records that a participant is the cause of a withdrawal. Its group counts as down until it

@@ -301,6 +301,19 @@ var promptWithdrawals = []withdrawScenario{
 		s.want(!s.locks(shardA), "the key stays locked")
 		s.ends(ResultConflict)
 	}},
+	{"the next transaction there does not wait again", "first-withdrawal-delays-second", func(s *story) {
+		s.heat(shardC)
+		s.shards[shardB].hangs = true
+		s.begin(shardA, shardB, shardC)
+		s.await(shardA)
+		s.pass(soon)
+		s.call(owner, func(c *Coordinator, token uint64) {
+			c.Commit(s.now, token, putWork(string(s.key("next", shardA)), string(s.key("next", shardB)), string(s.key("k", shardC))))
+		})
+		s.call(outsider, func(c *Coordinator, token uint64) { c.Read(s.now, token, [][]byte{s.key("next", shardA)}, true) })
+		s.pass(soon)
+		s.want(s.clients[owner].Stats().Withdrawn == 2, "it is not withdrawn")
+	}},
 	{"or if a log is full", "full-log-is-awaited", func(s *story) {
 		s.shards[shardB].full = true
 		s.begin(shardA, shardB)
