@@ -314,6 +314,25 @@ var promptWithdrawals = []withdrawScenario{
 		s.pass(soon)
 		s.want(s.clients[owner].Stats().Withdrawn == 2, "it is not withdrawn")
 	}},
+	{"a wait for a turn there ends with the outage as its cause", "queue-hides-outage", func(s *story) {
+		ask := func(party int, rank uint64) uint64 {
+			keys := turn.Spans{turn.Key(s.key("hot", shardB))}
+			part := turn.Part{Group: shardB, Keys: turn.Keys{Stable: keys, Written: keys}}
+			request := turn.Request{Rank: rank, Purpose: turn.ForRun, Length: 5 * wire.Second, Parts: []turn.Part{part}}
+			return s.call(party, func(c *Coordinator, token uint64) { c.TakeTurn(s.now, token, &request) })
+		}
+		s.heat(shardC)
+		s.shards[shardB].hangs = true
+		s.begin(shardA, shardB, shardC)
+		s.await(shardA)
+		s.pass(2 * soon)
+		ask(outsider, 1)
+		queued := ask(owner, 2)
+		s.clients[owner].Cancel(s.now, queued)
+		s.settle()
+		cause := s.done[queued].Cause
+		s.want(cause.Group == shardB && cause.Reason != txn.ReasonQueued, "it counts as a conflict")
+	}},
 	{"or if a log is full", "full-log-is-awaited", func(s *story) {
 		s.shards[shardB].full = true
 		s.begin(shardA, shardB)
