@@ -50,7 +50,8 @@ func (c *Core) Ready() Ready {
 		c.collectReady()
 	}
 	out := c.out
-	steady := out.routine() && c.inNormalOperation() &&
+	_, unclaimed := c.reorder.find(c.lastNormal, c.log.last()+1) // the next claim may succeed
+	steady := out.routine() && c.inNormalOperation() && !unclaimed &&
 		(c.agenda.logOnly || !c.pause.active() && c.lead.sealed == nil && !c.conf.changes(c.isLeader) && !c.fitness.Ails())
 	c.agenda = agenda{steady: steady, done: steady || out.Empty(), until: c.delayedUntil()}
 	out.Steady = steady
