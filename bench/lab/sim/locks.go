@@ -30,6 +30,33 @@ const (
 type tenure struct {
 	lock    *lock.Lock
 	process *process
+	clocks  shardClocks // at its beginning
+}
+
+// shardClocks says by how much the clock of each shard with a leader is ahead of the true time.
+type shardClocks map[wire.GroupID]wire.Duration
+
+func (c *cluster) shardClocks() shardClocks {
+	ahead := shardClocks{}
+	for _, s := range running(c.groups...) {
+		if wall := s.engine.Wall(); wall != 0 {
+			ahead[s.group] = wire.Duration(wall - epoch - int64(s.turnedAt))
+		}
+	}
+	return ahead
+}
+
+// gainedSince reports whether the clock of a shard has gained more than the sixth of the time to
+// live that an owner leaves unused. It follows the median of the clocks that its leader knows, and
+// those of the hosts differ by up to a second. A key then expires early by that skew, as the manual
+// says. Guards and tokens must hold nevertheless.
+func (now shardClocks) gainedSince(before shardClocks) bool {
+	for g, was := range before {
+		if is, ok := now[g]; ok && is-was > wire.Duration(lockTTL/6) {
+			return true
+		}
+	}
+	return false
 }
 
 func (t tenure) live() bool { return t.lock != nil && !t.process.dead && t.lock.Context().Err() == nil }
@@ -65,8 +92,8 @@ func (c *caller) acquire(ctx context.Context) error {
 // own checks that no other owner has a live context, and that no later one has committed before it.
 func (c *caller) own(ctx context.Context, l *lock.Lock) error {
 	s := c.s
-	if mine := (tenure{l, c.process}); mine.live() {
-		if s.owner.live() && s.keepsTime() {
+	if mine := (tenure{l, c.process, s.c.shardClocks()}); mine.live() {
+		if s.owner.live() && s.keepsTime() && !mine.clocks.gainedSince(s.owner.clocks) {
 			c.Violation("it owns the lock, and client %d does, too", s.owner.process.program.id)
 		}
 		s.owner = mine
