@@ -36,7 +36,7 @@ type tenure struct {
 // shardClocks says by how much the clock of each shard with a leader is ahead of the true time.
 type shardClocks map[wire.GroupID]wire.Duration
 
-func (c *cluster) shardClocks() shardClocks {
+func clocksOf(c *cluster) shardClocks {
 	ahead := shardClocks{}
 	for _, s := range running(c.groups...) {
 		if wall := s.engine.Wall(); wall != 0 {
@@ -92,7 +92,7 @@ func (c *caller) acquire(ctx context.Context) error {
 // own checks that no other owner has a live context, and that no later one has committed before it.
 func (c *caller) own(ctx context.Context, l *lock.Lock) error {
 	s := c.s
-	if mine := (tenure{l, c.process, s.c.shardClocks()}); mine.live() {
+	if mine := (tenure{l, c.process, clocksOf(s.c)}); mine.live() {
 		if s.owner.live() && s.keepsTime() && !mine.clocks.gainedSince(s.owner.clocks) {
 			c.Violation("it owns the lock, and client %d does, too", s.owner.process.program.id)
 		}
