@@ -44,7 +44,8 @@ func (e *Engine) Ready(t replica.Instant) (out replica.Ready) {
 
 // followLog is the first part of a Ready. It reports whether the engine has ended.
 func (e *Engine) followLog(t replica.Instant, out *replica.Ready) (ended bool) {
-	if e.stageDeferred(t); e.memory.crowded() {
+	e.stageDeferred(t)
+	if e.memory.crowded() {
 		e.DropKeys()
 	}
 	r := e.core.Ready()
