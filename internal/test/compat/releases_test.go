@@ -23,6 +23,7 @@ var releases = []release{
 	{commit: "9eaea2f9"},
 	{commit: "33ce8261", locks: true, servesAlone: true},
 	{commit: "66d01a84", locks: true, servesAlone: true},
+	{commit: "d5515ba5", locks: true, servesAlone: true},
 }
 
 type release struct {
