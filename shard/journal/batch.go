@@ -54,6 +54,8 @@ const (
 	// sameWrite: the batch was written together with the one before, so it does not show that the
 	// one before was synced. It is only set together with needsRing.
 	sameWrite
+	// listed: the manifest covers this segment. It is only set in the first batch of a segment.
+	listed
 )
 
 // segmentID is the same in all batches of a segment, and in no others. Without it, batches from the

@@ -230,6 +230,9 @@ func (c *Checkpoint) commit() error {
 	if err := j.files.rename(c.path+unfinished, c.path); err != nil {
 		return err
 	}
+	if err := j.manifest.update(func(e *extent) { e.Checkpoint = c.position }); err != nil {
+		return errors.Join(err, j.files.remove(c.path))
+	}
 	j.keep(c)
 	return nil
 }

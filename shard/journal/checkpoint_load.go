@@ -14,8 +14,9 @@ func (j *Journal) loadCheckpoint(d *disk, r *replay) error {
 	if err != nil {
 		return err
 	}
+	r.newest = d.expected.Checkpoint
 	if n := len(numbers); n > 0 {
-		r.newest = numbers[n-1]
+		r.newest = max(r.newest, numbers[n-1])
 	}
 	for i := len(numbers) - 1; i >= 0; i-- {
 		err := j.readCheckpoint(numbers[i], d, r)

@@ -51,8 +51,10 @@
 //
 //   - If there is one, the damage is corruption. Records are missing that the replica may have
 //     acknowledged, so its state is incomplete.
-//   - If there is none, it is a torn tail, which never counted as on disk. Later damage to the last
-//     write looks the same.
+//   - If there is none, it is a torn tail, which never counted as on disk. After a crash, later
+//     damage to the last write looks the same, unless the file has become shorter.
+//
+// The state is also incomplete if the files have less than the manifest says (manifest.go).
 //
 // If a snapshot has replaced the state, and there is no checkpoint since, the records behind it are
 // of no use. If the replica has not acknowledged them, they are cut off like a torn tail. Otherwise

@@ -103,3 +103,9 @@ func TestMutantOfInterruptions(t *testing.T) {
 func TestMutantOfTrims(t *testing.T) {
 	mutant.Catch(t, "open-segment-stays", "a trimmed journal", func() string { return trimJournal(t) })
 }
+
+func TestMutantsOfTheManifest(t *testing.T) {
+	for name, story := range manifestStories {
+		mutant.Catch(t, name, "a journal that has lost a part of its files", func() string { return story(t) })
+	}
+}

@@ -107,6 +107,9 @@ func (j *Journal) load(state Loader) (*disk, *replay, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := d.loadManifest(); err != nil {
+		return nil, nil, err
+	}
 	r := &replay{state: state, keep: j.cfg.KeepBytes, reuse: j.cfg.Streamed, index: index{step: uint64(j.cfg.SegmentBytes / startsOfSegment)}}
 	r.interrupted = j.cfg.Interrupted
 	if err := j.loadCheckpoint(d, r); err != nil {
@@ -201,14 +204,22 @@ func (j *Journal) resume(d *disk, r *replay) (err error) {
 			return err
 		}
 	}
-	s := newSegments(j.cfg.Dir, j.files, j.cfg.SegmentBytes, j.id)
+	j.manifest = newManifest(j.cfg.Dir, j.files, extent{Journal: j.id.Journal, Checkpoint: j.covered.Load()})
+	s := newSegments(j.cfg.Dir, j.files, j.cfg.SegmentBytes, j.id, j.manifest)
 	s.position = begin
 	defer func() {
 		if err != nil {
 			s.close()
+			j.manifest.close()
 			j.ring.unmap()
 		}
 	}()
+	// The new segment demands a manifest. One that has shown a damage stays until that is recorded.
+	if !d.listed && d.corrupt == nil {
+		if err := j.manifest.update(func(*extent) {}); err != nil {
+			return err
+		}
+	}
 	for {
 		b := s.fill(rest)
 		rest = rest[b.length():]

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -72,6 +73,10 @@ type disk struct {
 	read int64 // bytes of batches
 	// useless has the checkpoints that cannot be loaded.
 	useless []uint64
+	// listed says that the newest segment was written with a manifest. expected is what that says,
+	// or zero.
+	listed   bool
+	expected extent
 }
 
 // readSegments reads the first batch of each segment, the newest first. If it cannot read a
@@ -113,6 +118,9 @@ func (d *disk) addSegments(owner Owner, first func(*disk, uint64) (header, error
 		if len(d.segments) > 0 && (h.Journal != d.journal || h.Position >= end) {
 			d.spare = append(d.spare, n)
 			continue
+		}
+		if len(d.segments) == 0 {
+			d.listed = h.Flags&listed != 0
 		}
 		d.journal = h.Journal
 		d.segments = append([]segment{{h.segmentID, h.Position, end}}, d.segments...)
@@ -174,6 +182,7 @@ func (d *disk) replay(r *replay) error {
 	if n := len(d.segments); d.end < r.next || n > 0 && d.segments[n-1].first > r.next {
 		d.corrupt = errCorrupt
 	}
+	d.corrupt = cmp.Or(d.corrupt, d.lostEnd())
 	return nil
 }
 

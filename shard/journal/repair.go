@@ -91,8 +91,11 @@ func (j *Journal) RepairFiles(create bool) (lost, err error) {
 	return lost, moved
 }
 
-// lostFile checks the newest checkpoint and the segments that continue it.
+// lostFile checks the manifest, the newest checkpoint and the segments that continue it.
 func (j *Journal) lostFile() error {
+	if err := j.dir.CheckFile(manifestName); err != nil {
+		return err
+	}
 	covered, used := j.covered.Load(), j.writer.segments.used
 	if covered != 0 && covered >= j.gap.position.Load() {
 		err := j.dir.CheckFile(numbered("", checkpointPrefix, covered))
@@ -143,6 +146,7 @@ func (j *Journal) continueAfterGap() (err error) {
 	w := j.writer
 	s := w.segments
 	s.close()
+	j.manifest.renew()
 	if err := w.write(w.shared, s.fill(nil)); err != nil {
 		return err
 	}

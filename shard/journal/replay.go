@@ -44,7 +44,7 @@ type replay struct {
 	// next is the position of the next byte to feed. whole is the position after the last record
 	// that counts: staged entries behind it are void, and so is the beginning of a record.
 	next, whole uint64
-	// newest is the position of the newest checkpoint, even if it is damaged.
+	// newest is the position of the newest checkpoint, even if it is damaged or lost.
 	newest  uint64
 	partial []byte // the beginning of a record
 

@@ -22,6 +22,11 @@ type segments struct {
 	limit int64 // of a file
 	id    segmentID
 
+	manifest *manifest
+	// listedSize is the size that the manifest has for the newest segment, or 0 if it does not name
+	// that segment yet.
+	listedSize int64
+
 	// position is that of the next byte of the stream.
 	position uint64
 	// used has the files that hold a part of the stream, the oldest first. The last one is open,
@@ -31,9 +36,10 @@ type segments struct {
 	// needed is the position from which on the stream is needed; set by checkpoints.
 	needed atomic.Uint64
 
-	file         file
-	offset, size int64
-	previous     uint32
+	file file
+	// size is how much of the file was ever written, and reserved how far it was extended.
+	offset, size, reserved int64
+	previous               uint32
 	// buffer and batches are reused for each write.
 	buffer  []byte
 	batches []batch
@@ -49,8 +55,8 @@ type usedSegment struct {
 	newest, checked int64
 }
 
-func newSegments(dir string, f files, limit int, id segmentID) *segments {
-	return &segments{dir: dir, files: f, limit: int64(limit), id: id, buffer: aligned(min(maxBatch, limit))}
+func newSegments(dir string, f files, limit int, id segmentID, m *manifest) *segments {
+	return &segments{dir: dir, files: f, limit: int64(limit), id: id, manifest: m, buffer: aligned(min(maxBatch, limit))}
 }
 
 // seal completes the batches of a write. It returns the blocks to write, and the position and the
@@ -61,6 +67,9 @@ func (s *segments) seal(ring bool, batches []batch) (parts [][]byte, position ui
 		h.Flags = needsRing
 	} else if len(batches) > 1 {
 		panic("journal: several batches in a write without a shared ring")
+	}
+	if s.offset == 0 {
+		h.Flags |= listed
 	}
 	for _, b := range batches {
 		blocks := b.buffer[:wholeBlocks(len(b.buffer))]
@@ -73,17 +82,40 @@ func (s *segments) seal(ring bool, batches []batch) (parts [][]byte, position ui
 			parts = append(parts, blocks[:block], b.middle, blocks[block:])
 		}
 		h.Position += uint64(b.length())
-		h.Flags |= sameWrite
+		h.Flags = h.Flags&^listed | sameWrite
 	}
 	return parts, h.Position, h.Previous
 }
 
-// write writes batches, and returns their size when they are on stable storage. ring says whether
-// the state is complete only with the ring.
+// write writes batches, and returns their size when they are on stable storage and the manifest
+// covers them. ring says whether the state is complete only with the ring.
+//
+// If only the manifest has failed, the position has advanced, and the next call may have no batch.
+func (s *segments) write(ring bool, batches ...batch) (size int64, err error) {
+	if len(batches) > 0 {
+		size, err = s.writeBatches(ring, batches)
+	}
+	if err == nil && s.offset > s.listedSize {
+		err = s.list(max(s.size, s.reserved))
+	}
+	return size, err
+}
+
+// list writes to the manifest that the newest segment has a size, and how far it goes.
+func (s *segments) list(size int64) error {
+	newest := s.used[len(s.used)-1].number
+	err := s.manifest.update(func(e *extent) { e.Segment, e.Size, e.Position = newest, size, s.position })
+	if err == nil {
+		s.listedSize = size
+	}
+	return err
+}
+
+// writeBatches adds batches to the newest segment, or begins one with them.
 //
 // After a failure the same bytes are written again, into another segment. The system may regard
 // data as written that a failed sync has lost.
-func (s *segments) write(ring bool, batches ...batch) (size int64, err error) {
+func (s *segments) writeBatches(ring bool, batches []batch) (size int64, err error) {
 	for _, b := range batches {
 		size += sizeOnDisk(b.length())
 	}
@@ -100,7 +132,7 @@ func (s *segments) write(ring bool, batches ...batch) (size int64, err error) {
 	if end := s.offset + size; size < largeBatch {
 		err = s.grow(end)
 	} else {
-		s.file.extend(min(end+extendBytes-end%extendBytes, s.limit))
+		s.extend(end + extendBytes - end%extendBytes)
 	}
 	if err == nil {
 		err = s.file.write(s.offset, parts...)
@@ -141,6 +173,7 @@ func (s *segments) begin() error {
 	}
 	s.id.Segment++
 	s.file, s.size, s.offset, s.previous = f, size, 0, 0
+	s.reserved, s.listedSize = 0, 0
 	return nil
 }
 
@@ -168,6 +201,14 @@ func (s *segments) retire() {
 
 // zeros is shared by all journals, and never changed.
 var zeros = sync.OnceValue(func() []byte { return aligned(maxBatch) })
+
+// extend tries to make the file longer than the next write needs it.
+func (s *segments) extend(size int64) {
+	size = min(size, s.limit)
+	if s.file.extend(size) {
+		s.reserved = max(s.reserved, size)
+	}
+}
 
 // grow fills the file with zeros. A sync is much faster when it need not change the file's size.
 func (s *segments) grow(end int64) error {

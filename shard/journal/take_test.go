@@ -58,7 +58,7 @@ func takeAll(t *testing.T, s *segments, r *ring, begin, end int, shared bool) (w
 // Wherever the stream begins and ends in the ring, the batches have exactly its bytes. Full ones
 // are not copied, except for the first one, and one at the end of the ring's memory.
 func TestBatchesComeStraightFromTheRing(t *testing.T) {
-	r, s := randomRing(64*block), newSegments("", nil, 8*block, segmentID{})
+	r, s := randomRing(64*block), newSegments("", nil, 8*block, segmentID{}, nil)
 	edges := []int{0, 1, headerSize - 1, headerSize, headerSize + 1, block - 1}
 	for _, begin := range edges {
 		for _, end := range edges {
@@ -80,7 +80,7 @@ func TestBatchesComeStraightFromTheRing(t *testing.T) {
 // With a shared ring, few writes take what has accumulated, and next to nothing is copied.
 func TestAWriteHasSeveralBatches(t *testing.T) {
 	const size = 6 * maxBatch
-	r, s := randomRing(size), newSegments("", nil, defaultSegment, segmentID{})
+	r, s := randomRing(size), newSegments("", nil, defaultSegment, segmentID{}, nil)
 	for _, before := range []int{0, 1, 3, 4, 5, 100, 300} { // blocks to the end of the ring's memory
 		for _, edge := range []int{0, headerSize, headerSize + 1} {
 			begin := size - before*block + edge
@@ -287,7 +287,7 @@ func killStarts(t *testing.T) string {
 
 // Builds without sameWrite read the flags as one boolean, which must say that the ring is needed.
 func TestOnlyASharedRingHasSeveralBatches(t *testing.T) {
-	s := newSegments("", nil, defaultSegment, segmentID{})
+	s := newSegments("", nil, defaultSegment, segmentID{}, nil)
 	batches := s.take(randomRing(4*maxBatch), 3*maxBatch, true)
 	defer func() {
 		if recover() == nil {
