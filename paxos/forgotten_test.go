@@ -69,3 +69,58 @@ func restoreOldCopy(t *testing.T) string {
 	}
 	return ""
 }
+
+// Replicas 0 and 1 have chosen two ops. Replica 1 forgets them while nobody runs who could tell it,
+// and goes on with replica 2. When replica 0 is back, it must neither join nor lose the ops.
+func TestAReplicaAheadOfItsLeaderDiffers(t *testing.T) {
+	if wrong := returnAhead(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+// stopWithDisk stops a replica. start lets it go on from all that it has had.
+func (g *group) stopWithDisk(h *host) (start func()) {
+	saved, state := copyDisk(h)
+	g.crash(h)
+	return func() {
+		h.saved, h.savedState, h.lost = saved, state, false
+		g.start(h)
+	}
+}
+
+func returnAhead(t *testing.T) string {
+	g := quietGroup(t, 3, DefaultLimits())
+	g.durability = journaled
+	ahead, forgetful := g.hosts[0], g.hosts[1]
+	write := func(command string) {
+		t.Helper()
+		if err := g.propose(ahead, command); err != nil {
+			t.Fatal(err)
+		}
+		g.passAll(30 * wire.Millisecond)
+	}
+	write("a")
+	old, state := copyDisk(forgetful)
+	startAbsent := g.stopWithDisk(g.hosts[2])
+	write("b")
+	write("c")
+	startAhead := g.stopWithDisk(ahead)
+	g.crash(forgetful)
+	forgetful.saved, forgetful.savedState, forgetful.forgets = old, state, true
+	g.start(forgetful)
+	startAbsent()
+	g.passAll(wire.Second)
+
+	differs := false
+	g.watch = func(h *host, _ *wire.Frame, step func()) {
+		step()
+		differs = differs || h == ahead && h.core.out.Differs
+	}
+	startAhead()
+	g.passAll(200 * wire.Millisecond)
+	g.auditor.err = nil // chosen ops are lost
+	if !differs || ahead.core.status == Normal || ahead.core.log.last() != 3 {
+		return "it does not stay out with its log: " + ahead.summary()
+	}
+	return ""
+}

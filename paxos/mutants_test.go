@@ -134,6 +134,7 @@ func TestMutantEarlyDecisions(t *testing.T) {
 // A disk that has forgotten entries makes the group lose them.
 func TestMutantForgotten(t *testing.T) {
 	mutant.Catch(t, "forgotten-votes", "an old copy of a disk", func() string { return restoreOldCopy(t) })
+	mutant.Catch(t, "ahead-joins", "a replica that returns to a leader with less", func() string { return returnAhead(t) })
 }
 
 // What was given up comes back.

@@ -297,8 +297,9 @@ type Ready struct {
 	// Left: the group no longer needs this replica, and this core has ended. The owner stops the
 	// replica, and deletes its journal and then its promise.
 	Left bool
-	// Differs: the state of this replica differs from the majority's. The owner does none of the
-	// following, never calls the core again, and keeps the data for an operator.
+	// Differs: the state of this replica differs from the majority's, or has chosen ops that its
+	// leader lacks. The owner does none of the following, never calls the core again, and keeps the
+	// data for an operator.
 	Differs bool
 	// Send has the messages to other replicas.
 	Send []Envelope

@@ -56,7 +56,7 @@ func (m *oddMark) save(cfg *Config) {
 		return
 	}
 	if err := m.write(); err != nil {
-		cfg.Log.Error("the node cannot note that its data differs: empty its data directory before you restart it", "error", err)
+		cfg.Log.Error("the node cannot note that its data differs: move its data directory away before you restart it", "error", err)
 	}
 	m.watched.Store(true)
 }

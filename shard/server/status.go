@@ -250,7 +250,7 @@ func (n *Node) askMembers(ctx context.Context) (members []health.Replica, learne
 		case c.Waits == paxos.WaitsForRelease, n.members(r.Group) == nil:
 		case r.Differs && !slices.Contains(n.members(r.Group), n.cfg.Name):
 			problems = append(problems, admin.Problem{Cause: admin.CauseDiffers, Severity: admin.Warning, Shard: new(r.Group), Text: fmt.Sprintf(
-				"the shard has left this node, which keeps its differing data: stop the node, and delete promise-%d, journal-%[1]d and differs-%[1]d in %s", uint32(r.Group), n.cfg.DataDir)})
+				"the shard has left this node, which keeps its differing data: stop the node, and move promise-%d, journal-%[1]d and differs-%[1]d out of %s", uint32(r.Group), n.cfg.DataDir)})
 		case c.Learner, r.Status == paxos.Learning, r.Replica >= topology.MaxReplicas:
 			learners = append(learners, status.Learner{Shard: uint32(r.Group), Copied: c.Copied, Total: c.Total, Ready: c.Ready})
 			if err := n.hosted.learnerFailure(r, n.cfg.DataDir); err != nil {

@@ -50,7 +50,8 @@ func (s *diagnosis) problems() []admin.Problem {
 	}
 	if s.Differs {
 		return []admin.Problem{s.problem(admin.CauseDiffers, admin.Failure, "the data of this node differs from that of most members, and the replica takes no part; "+
-			"nothing was deleted: save what you need, stop the node, empty its data directory, and start it again: it copies its data from them")}
+			"it may have the only copy of acknowledged writes, and nothing was deleted: save it with `anode backup`, which another cluster can restore; "+
+			"then stop the node, move its data directory away, and start it with an empty one: it copies its data from them")}
 	}
 	out := []admin.Problem{s.ofClock(), s.unlessUnused(s.ofShard()), s.ofJournal(), s.ofMemory(), s.ofSlowCopy(), s.ofChange(), s.ofSlots(), s.ofShardCount()}
 	if newer := s.Presence.Superseded; newer != 0 {
