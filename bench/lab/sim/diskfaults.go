@@ -17,6 +17,7 @@ var journalFaults = []fault{
 const (
 	powerAll    = "all hosts without power at once"
 	diskCorrupt = "start with a log that was damaged on disk"
+	diskRemoved = "start after the files of the journal were removed"
 )
 
 // hangDisks makes the disks of some hosts hang for some time, and often of all. Before the next
@@ -50,8 +51,8 @@ func (n *nemesis) cutPower() func() {
 	return func() { n.c.start(h) }
 }
 
-// corruptDisk kills a host whose disk has lost or damaged a write, somewhere in the logs. The host
-// finds that when it starts, because the writes are chained.
+// corruptDisk kills a host whose journals are then cut at any entry, or removed. The host finds
+// that when it starts. The seeds of package journal show that it does, with real files.
 func (n *nemesis) corruptDisk() func() {
 	h := n.c.expendable()
 	if h == nil {
@@ -59,7 +60,13 @@ func (n *nemesis) corruptDisk() func() {
 	}
 	n.c.kill(h)
 	for _, s := range h.hosted {
-		if log := &s.journal.disk; len(log.bodies) > 0 {
+		switch log := &s.journal.disk; {
+		case len(log.bodies) == 0:
+		case n.c.w.chance(0.25):
+			s.journal.lose()
+			s.lost = true
+			n.c.situations[diskRemoved]++
+		default:
 			log.bodies = log.bodies[:n.c.w.rand.Intn(len(log.bodies))]
 			log.chosen, s.lost = min(log.chosen, log.last()), true
 			n.c.situations[diskCorrupt]++

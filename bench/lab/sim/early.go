@@ -13,9 +13,10 @@ const (
 	earlyMerged = "recorded proposals merged by a new leader"
 )
 
-// drawEarly lets leaders reply early in half of the runs.
+// drawEarly lets leaders reply early in two thirds of the runs, as they do by default.
 func (p *Plan) drawEarly(seed int64) {
-	p.Early = rand.New(rand.NewSource(seed^0x6561726c79)).Intn(2) == 0
+	r := rand.New(rand.NewSource(seed ^ 0x6561726c79))
+	p.Early = r.Intn(2) == 0 || r.Intn(3) == 0
 }
 
 // earlyFaults are injected in these runs, too.

@@ -107,11 +107,15 @@ func (l *savedLog) add(r *paxos.JournalRecords) {
 	l.chosen = max(l.chosen, min(r.Chosen, l.last()))
 }
 
-// drawJournal gives the replicas of a third of the seeds journals.
+// drawJournal draws the durability: sync, the default, for seven of twelve seeds, memory for three,
+// and async for two.
 func (p *Plan) drawJournal(seed int64) {
 	r := rand.New(rand.NewSource(seed ^ 0x6a6f75726e))
-	if r.Intn(3) == 0 {
+	switch {
+	case r.Intn(3) == 0:
 		p.Journal, p.AwaitSync = true, r.Intn(2) == 0
+	case r.Intn(8) < 5:
+		p.Journal, p.AwaitSync = true, true
 	}
 }
 

@@ -75,9 +75,10 @@ func (p *Plan) drawPower(seed int64) {
 	}
 	p.Journal, p.AwaitSync, p.OlderLevel = true, r.Intn(4) == 0, p.lastRelease
 	p.Early = p.Early || p.AwaitSync && r.Intn(4) > 0
+	p.Accounts = []int{6, 20}[r.Intn(2)]
+	p.AwaitSync = p.AwaitSync || r.Intn(5) < 2 // together more than half of the seeds
 	p.Kernel = KernelPlan{}
 	p.drawKernel(seed)
-	p.Accounts = []int{6, 20}[r.Intn(2)]
 	p.Faults = 3600 * wire.Second // clients do not slow down by themselves
 }
 

@@ -54,7 +54,7 @@ func Situations(loss bool) (all []Situation) {
 		recoveries, settledCommits, settledAborts, refusedLate, forgottenAgreed, sessionsExpired,
 		strangerForged, operationDone, earlyCommit, earlyMerged, commitDelayed,
 		savedStart, savedIncomplete, savedAll, savedCheckpoint, savedUnsynced, diskLags, diskLagsMany,
-		savedTorn, savedPinned, savedProposal, journalFull, powerAll, diskCorrupt,
+		savedTorn, savedPinned, savedProposal, journalFull, powerAll, diskCorrupt, diskRemoved,
 		archiveRead, archiveDamaged, archiveRemoved, keysDropped,
 		keyExpired, keyRenewed, keySeenGone, keyUsedLate, stepLogged,
 		watchCommit, watchCompared, watchSameTime, watchExpired, watchResumed, watchTooOld, watchClock,
