@@ -50,11 +50,11 @@ The seed determines the number of replicas and shards, the network, the offloads
 commit, and for each round the workloads and the faults. After each round all faults are repaired,
 the cluster must converge, all keys are read, and the history is checked.
 
-With --power, five nodes hold five shards, with durability: async and default settings. In each
-round any of the nodes lose power, at once or seconds apart. Each transaction must be there as a
-whole or not at all, no shard may lose more than the loss window, and each loss must be logged.
-With --durability sync nothing may be lost, nodes also lose their disks, and most transactions are
-fit for the fast path.
+With --power, five nodes hold five shards, with default settings. In each round any of the nodes
+lose power, at once or seconds apart, often after their disks have stalled. Nothing may be lost. In
+every second round a node also loses its disk, and most transactions are fit for the fast path.
+With --durability async, each transaction must be there as a whole or not at all, no shard may lose
+more than the loss window, and each loss must be logged.
 
 With --changes, the cluster changes during the faults: nodes join, move to other addresses, and are
 drained, removed and replaced; shards go from three replicas to five and back; plans are cancelled.
@@ -101,7 +101,7 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	f.IntVar(&t.seeds, "seeds", 1, "number of seeds, each with a new cluster")
 	f.IntVar(&t.replicas, "replicas", 0, "number of replicas per shard: 3, 5 or 7; 0 lets the seed choose")
 	f.IntVar(&t.nodes, "nodes", 0, "number of nodes; 0 is one for each replica, or five with --power or some seeds")
-	f.BoolVar(&t.power, "power", false, "cut the power of any nodes, by default with durability: async")
+	f.BoolVar(&t.power, "power", false, "cut the power of any nodes")
 	f.BoolVar(&t.lasting, "lasting", false, "give a leader one lasting fault in each round, and judge the service meanwhile")
 	f.BoolVar(&t.changes, "changes", false, "change the nodes and the members of shards during the faults")
 	f.BoolVar(&t.moves, "moves", false, "change the number of shards during the faults")
@@ -109,7 +109,7 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	f.IntVar(&t.ballast, "ballast", 0, "MB of data that are loaded before the faults, and verified at the end of each seed")
 	f.IntVar(&t.shards, "shards", 0, "number of shards; 0 lets the seed choose")
 	f.StringVar(&t.commit, "commit", "", "how transactions commit: tapir or log; empty lets the seed choose")
-	f.StringVar(&t.durability, "durability", "", "durability of the nodes: async, sync or memory; empty lets the seed choose")
+	f.StringVar(&t.durability, "durability", "", "durability of the nodes: sync, async or memory; empty is sync with --power, or lets the seed choose")
 	f.StringVar(&t.offload, "offload", "", "offloads: on, off or toggling; empty lets the seed choose")
 	f.Var(&t.network, "network", "network between the hosts; by default the seed chooses")
 	f.DurationVar(&t.cfg.Delay, "delay", 0, "time that is added to each packet, with leases off; with 3ms most reads take the fast path")
@@ -177,7 +177,7 @@ func (t *tortureFlags) check() error {
 	case !slices.Contains([]string{"", "async", "sync", "memory"}, t.durability):
 		return fmt.Errorf("--durability is %q: must be async, sync or memory", t.durability)
 	case slices.Contains(t.kinds, string(torture.PowerCut)) && t.durability != "" && t.durability != "sync":
-		return fmt.Errorf("--only %q needs --durability sync; --power cuts the power of nodes with async", torture.PowerCut)
+		return fmt.Errorf("--only %q needs --durability sync; --power cuts the power of nodes with async, too", torture.PowerCut)
 	case slices.Contains(t.kinds, string(torture.KillAll)) && t.durability == "memory":
 		return fmt.Errorf("--only %q would lose all data with --durability memory", torture.KillAll)
 	case t.replicas < 0 || t.shards < 0 || t.nodes < 0:
@@ -302,7 +302,7 @@ func (t *tortureFlags) plan(seed uint64) torture.Plan {
 	case slices.Contains(p.Only, torture.PowerCut):
 		p.Durability = server.Sync
 	case slices.Contains(p.Only, torture.KillAll) && p.Durability == server.Memory:
-		p.Durability = server.Async
+		p.Durability = server.Sync
 	}
 	return p
 }

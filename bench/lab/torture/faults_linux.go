@@ -97,7 +97,7 @@ func (n *nemesis) restartAll(ctx context.Context, s Fault, meanwhile func() erro
 	for _, node := range nodes {
 		killed.Go(func() error {
 			if s.Kind == PowerCut {
-				return n.cutPower(ctx, node)
+				return n.cutPower(ctx, node, time.Duration(s.Part%2)*stallTime(s.Degree))
 			}
 			return n.end(ctx, Kill, node)
 		})
@@ -122,12 +122,12 @@ func (n *nemesis) restartAll(ctx context.Context, s Fault, meanwhile func() erro
 	return true, nil
 }
 
-// cutPower makes a node's disk lose what is not synced, and kills the node. A node that is starting
-// may notice that its disk is gone, and end before that.
-func (n *nemesis) cutPower(ctx context.Context, node int) error {
+// cutPower makes a node's disk stall for a time and lose what is not synced, and kills the node. A
+// node that is starting may notice that its disk is gone, and end before that.
+func (n *nemesis) cutPower(ctx context.Context, node int, stall time.Duration) error {
 	n.note(node)
 	defer n.backups.stop(node)
-	if err := cutPower(n.lab.DataDir(node)); err != nil {
+	if err := cutPowerAfter(n.lab.DataDir(node), stall); err != nil {
 		return err
 	}
 	if err := n.lab.Kill(ctx, node); !errors.Is(err, netns.ErrStopped) {

@@ -24,19 +24,25 @@ type Cut struct {
 	Node  int           `json:"node"`
 	From  time.Duration `json:"from"`
 	Until time.Duration `json:"until"`
+	// Stall is for how long the disk writes nothing from From on, before the power fails.
+	Stall time.Duration `json:"stall,omitempty"`
 	// Late says that the shards go on before this node is back.
 	Late bool `json:"late,omitempty"`
 }
 
 func (c Cut) String() string {
-	return fmt.Sprintf("n%d from %v to %v", c.Node, c.From.Round(time.Millisecond), c.Until.Round(time.Millisecond))
+	text := fmt.Sprintf("n%d from %v to %v", c.Node, c.From.Round(time.Millisecond), c.Until.Round(time.Millisecond))
+	if c.Stall > 0 {
+		text += fmt.Sprintf(" after a stall of %v", c.Stall.Round(time.Millisecond))
+	}
+	return text
 }
 
 // DrawPower draws a plan for power losses: five nodes with five shards and default settings. Each
 // node has three replicas, so a cut of two nodes or more takes the majority of some shards, and
 // leaves others running.
 func DrawPower(seed uint64) Plan {
-	p := Plan{Seed: seed, Power: true, Nodes: 5, Replicas: 3, Shards: 5, Way: KernelOn, Durability: server.Async, Commit: admin.CommitTapir,
+	p := Plan{Seed: seed, Power: true, Nodes: 5, Replicas: 3, Shards: 5, Way: KernelOn, Durability: server.Sync, Commit: admin.CommitTapir,
 		Network: drawNetwork(seed)}
 	if rand.New(rand.NewPCG(seed, sourcePlan)).IntN(4) == 0 {
 		p.Way = KernelOff
@@ -57,6 +63,8 @@ const (
 	calmWorkers = 3
 	// calmTime is enough for clients to return to the fast path after a fault.
 	calmTime = 8 * time.Second
+	// shortestStall and longestStall bound for how long a disk stalls before its power fails.
+	shortestStall, longestStall = 100 * time.Millisecond, 600 * time.Millisecond
 )
 
 // powerRound draws a round of outages, and sometimes faults of the network beside them. The first
@@ -74,6 +82,9 @@ func (p *Plan) powerRound(r *rand.Rand, number int) Round {
 			}
 		}
 		o.Hasty = o.Hasty && i > 0
+		if p.Durability == server.Sync && (i == 0 || r.IntN(2) == 0) {
+			o.stall(r.Float64())
+		}
 		round.Outages = append(round.Outages, o)
 		end := time.Duration(0)
 		for _, c := range o.Cuts {
@@ -87,10 +98,25 @@ func (p *Plan) powerRound(r *rand.Rand, number int) Round {
 			round.Faults = append(round.Faults, p.drawFault(r, round.Kinds, at))
 		}
 	}
-	if p.Durability == server.Sync {
+	if p.Durability == server.Sync && number%2 == 0 {
 		p.aimAtFastPath(r, &round)
 	}
 	return round
+}
+
+// stallTime returns the length of a stall, for a degree from 0 to 1.
+func stallTime(degree float64) time.Duration {
+	return shortestStall + time.Duration(degree*float64(longestStall-shortestStall))
+}
+
+// stall lets each disk stall before its power fails. A disk that works has a write a moment after
+// the process, so only a stall shows a node that acknowledges writes too early.
+func (o *Outage) stall(degree float64) {
+	for i := range o.Cuts {
+		c := &o.Cuts[i]
+		c.Stall = stallTime(degree)
+		c.Until += c.Stall
+	}
 }
 
 // aimAtFastPath changes a round for a cluster that may lose nothing. Conflicts and crowds keep

@@ -222,7 +222,7 @@ func (o *outages) cut(ctx context.Context, c Cut, began time.Time) error {
 		return nil // the operator has it, or it has ended unexpectedly, which is reported
 	}
 	defer n.release(c.Node)
-	err := n.cutPower(ctx, c.Node)
+	err := n.cutPower(ctx, c.Node, c.Stall)
 	o.cutsMu.Lock()
 	o.cuts = append(o.cuts, time.Now().UnixNano())
 	o.cutsMu.Unlock()

@@ -23,7 +23,8 @@ const (
 	KillAll Kind = "kill all"
 	// Stop stops a node in an orderly way and restarts it.
 	Stop Kind = "stop"
-	// PowerCut is KillAll with the loss of everything that is not on disk.
+	// PowerCut is KillAll with the loss of everything that is not on disk. Half of the time the
+	// disks have stalled before.
 	PowerCut Kind = "power cut"
 	// Wipe is Kill with the loss of the disk.
 	Wipe Kind = "wipe"
@@ -198,8 +199,8 @@ func Draw(seed uint64) Plan {
 	if r.IntN(4) == 0 {
 		p.Batch = 1
 	}
-	p.Durability = []server.Durability{server.Async, server.Async, server.Sync, server.Memory}[r.IntN(4)]
-	p.Commit = []string{admin.CommitTapir, admin.CommitLog}[r.IntN(2)]
+	p.Durability = []server.Durability{server.Sync, server.Sync, server.Sync, server.Async, server.Memory}[r.IntN(5)]
+	p.Commit = []string{admin.CommitTapir, admin.CommitTapir, admin.CommitLog}[r.IntN(3)]
 	if p.Replicas == 3 && r.IntN(3) == 0 {
 		p.Nodes, p.Shards = 5, 5
 	}

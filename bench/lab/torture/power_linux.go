@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -61,13 +62,35 @@ func mountImage(disk string) error {
 // cutPower makes a disk lose everything that is not synced. From then on, all access fails.
 func cutPower(disk string) error { return controlDisk(disk, ext4Shutdown, withoutLog) }
 
+// cutPowerAfter is cutPower for a disk on which all writes have hung for a time, unless that is 0.
+// These writes then fail.
+func cutPowerAfter(disk string, stall time.Duration) error {
+	if stall == 0 {
+		return cutPower(disk)
+	}
+	f, err := os.Open(disk) // it cannot be opened without power
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := control(f, fsFreeze, 0); err != nil {
+		return err
+	}
+	time.Sleep(stall)
+	return errors.Join(control(f, ext4Shutdown, withoutLog), control(f, fsThaw, 0))
+}
+
 func controlDisk(disk string, request uint, argument int) error {
 	f, err := os.Open(disk)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	return os.NewSyscallError("ioctl of "+disk, unix.IoctlSetPointerInt(int(f.Fd()), request, argument))
+	return control(f, request, argument)
+}
+
+func control(disk *os.File, request uint, argument int) error {
+	return os.NewSyscallError("ioctl of "+disk.Name(), unix.IoctlSetPointerInt(int(disk.Fd()), request, argument))
 }
 
 // restorePower mounts a disk again whose power was cut. No process may use it.
