@@ -22,7 +22,7 @@ import (
 func TestWatchAcrossARollingRestart(t *testing.T) {
 	t.Parallel()
 	const nodes, transfers = 3, 50
-	cluster := anodetest.Start(t, anodetest.Shards(4), func(cfg *local.Config) { cfg.EarlyCommits = true })
+	cluster := anodetest.Start(t, anodetest.Shards(4))
 	db, ctx := cluster.Open(t), within(t, 2*patience)
 	opts := client.WatchOptions{Prefix: "account/", After: stampNow(t, db)}
 	replay := func() (stamps []client.Stamp) {

@@ -12,6 +12,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/shard/local"
+	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -60,7 +61,8 @@ type losses struct{ shards map[topology.ID]bool }
 func Start(t testing.TB, opts ...Option) *Cluster {
 	t.Helper()
 	c := &Cluster{lost: &losses{shards: map[topology.ID]bool{}}, cuts: &cuts{open: map[cut]int{}}, layouts: &layouts{}}
-	cfg := local.Config{Nodes: defaultNodes, Shards: defaultShards, Loses: c.faults.loses, Cuts: c.cuts.has}
+	cfg := local.Config{Nodes: defaultNodes, Shards: defaultShards, Durability: server.Sync, EarlyCommits: true,
+		Loses: c.faults.loses, Cuts: c.cuts.has}
 	for _, opt := range opts {
 		opt(&cfg)
 	}
@@ -126,14 +128,16 @@ func (c *Cluster) Kill(t testing.TB, node int) {
 	c.checkNode(t, node)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.kill(node)
+	if err := c.kill(node); err != nil {
+		t.Fatalf("anodetest: kill node %d: %v", node, err)
+	}
 }
 
 // kill kills a node, and notes if that leaves a shard with too few replicas to recover from.
-func (c *Cluster) kill(node int) {
+func (c *Cluster) kill(node int) error {
 	const majority = 2
 	if c.cluster.Node(node) == nil {
-		return
+		return nil
 	}
 	own, left := c.cluster.Node(node).Status(context.Background()), map[topology.ID]int{}
 	c.cluster.Kill(node)
@@ -149,6 +153,7 @@ func (c *Cluster) kill(node int) {
 			c.lost.shards[r.Group] = true
 		}
 	}
+	return c.cluster.LoseData(node)
 }
 
 // Restart restarts a node and waits until it has recovered its data from the other nodes. If it
@@ -157,8 +162,10 @@ func (c *Cluster) Restart(t testing.TB, node int) {
 	t.Helper()
 	c.checkNode(t, node)
 	c.mu.Lock()
-	c.kill(node)
-	err := c.cluster.StartNode(context.Background(), node)
+	err := c.kill(node)
+	if err == nil {
+		err = c.cluster.StartNode(context.Background(), node)
+	}
 	if err == nil {
 		err = c.lostAt(node)
 	}

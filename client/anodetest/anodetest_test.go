@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +16,8 @@ import (
 	"github.com/anodekv/anode/client/anodetest"
 	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/shard/local"
+	"github.com/anodekv/anode/shard/server"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -108,5 +112,25 @@ func TestAClusterBeginsWithAllFeatures(t *testing.T) {
 		if err != nil || level != feature.Newest {
 			t.Errorf("%d nodes begin at level %d: %v", nodes, level, err)
 		}
+	}
+}
+
+// The nodes run with the settings that a cluster has by default, and leave no file.
+func TestTheNodesHaveDefaultSettings(t *testing.T) {
+	temp := t.TempDir()
+	t.Setenv("TMPDIR", temp)
+	t.Run("cluster", func(t *testing.T) {
+		cluster := anodetest.Start(t, func(c *local.Config) {
+			if c.Durability != server.Sync || !c.EarlyCommits {
+				t.Errorf("the nodes have durability %v, and early commits %t", c.Durability, c.EarlyCommits)
+			}
+		})
+		cluster.Kill(t, 1)
+		if journals, _ := filepath.Glob(filepath.Join(temp, "*", "*", "journal-0")); len(journals) != 2 {
+			t.Errorf("after a kill, the journals of shard 0 are %q", journals)
+		}
+	})
+	if left, _ := os.ReadDir(temp); len(left) > 0 {
+		t.Errorf("the cluster has left %v", left)
 	}
 }

@@ -212,6 +212,17 @@ func (c *Cluster) Kill(i int) {
 	}
 }
 
+// LoseData deletes the journals of a node that was killed.
+func (c *Cluster) LoseData(i int) (err error) {
+	if c.dir == "" {
+		return nil
+	}
+	for _, dir := range opendir.Glob(filepath.Join(c.dir, c.Topology.Nodes[i].Name), "journal-*") {
+		err = errors.Join(err, journal.Remove(dir))
+	}
+	return err
+}
+
 // KillAll kills all nodes at the same time.
 func (c *Cluster) KillAll() {
 	var wg sync.WaitGroup
@@ -227,8 +238,8 @@ func (c *Cluster) Stop() {
 	if c.dir == "" {
 		return
 	}
-	for _, dir := range opendir.Glob(c.dir, "*/journal-*") {
-		_ = journal.Remove(dir) // what is left is in temporary directories
+	for i := range c.Topology.Nodes {
+		_ = c.LoseData(i) // what is left is in temporary directories
 	}
 	_ = os.RemoveAll(c.dir)
 }
