@@ -89,7 +89,8 @@ func TestDirectories(t *testing.T) {
 	for _, c := range []struct {
 		dir, durability, beside, want string
 	}{
-		{"", "", "raft", memoryDir()},
+		{"", "async", "raft", memoryDir()},
+		{"", "", "raft", os.TempDir()},
 		{"", "", "raft-wal", os.TempDir()},
 		{"", "async", "etcd", os.TempDir()},
 		{"", "sync", "raft", os.TempDir()},

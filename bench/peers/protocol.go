@@ -74,8 +74,8 @@ func protocolCommand() *cobra.Command {
 		Use:   "redis-protocol",
 		Short: "Compare anode's Redis server with Redis: throughput, and CPU of the servers",
 		Long: `Compare three nodes and 'anode redis' with a Redis primary and two replicas, in
-alternating runs. Writes to Redis are followed by WAIT 1, in the same packet. Standard error shows
-each run, with its steal time.`,
+alternating runs. Writes to Redis are followed by WAIT 1, in the same packet, and anode has
+durability: async. Standard error shows each run, with its steal time.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return c.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -106,6 +106,9 @@ func protocolFlags(cmd *cobra.Command, anode *launch.Cluster) {
 // startProtocolServers starts anode and Redis. Call stop also after an error.
 func startProtocolServers(ctx context.Context, anode launch.Cluster) (servers []*protocolServer, stop func(), err error) {
 	anode.Parent = memoryDir()
+	if !slices.ContainsFunc(anode.Extra, func(line string) bool { return strings.HasPrefix(line, "durability:") }) {
+		anode.Durability = "async" // Redis waits for no disk either
+	}
 	ours, theirs := newAnodeSystem(anode, 0), newRedisSystem(memoryDir(), 0)
 	addr, err := ours.startWithRedis(ctx)
 	if err == nil {

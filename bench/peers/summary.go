@@ -57,15 +57,15 @@ func summaryRows(dir, anodeProgram string) []summaryRow {
 	postgres := func() system { return &postgresSystem{parent: dir} }
 	etcd := func() system { return newEtcdSystem(dir) }
 	return []summaryRow{
-		{anode(4, "async", 1), "anode, 4 shards", "strictly serializable across shards; a power loss takes up to 100 ms"},
-		{anode(1, "async", 1), "anode, 1 shard", "the same in one shard"},
-		{anode(1, "async", separateClients), separateTitle, "the same"},
-		{raft, "hashicorp/raft", "strictly serializable, one shard; nothing is on disk"},
-		{redis, "Redis, `WAIT 1`", "one shard; a failover can lose acknowledged writes and show old values; syncs once a second"},
-		{anode(4, "sync", 1), "anode, 4 shards, `sync`", "strictly serializable across shards; survives a power loss"},
-		{anode(1, "sync", 1), "anode, 1 shard, `sync`", "the same in one shard"},
+		{anode(4, "sync", 1), "anode, 4 shards", "strictly serializable across shards; survives a power loss"},
+		{anode(1, "sync", 1), "anode, 1 shard", "the same in one shard"},
+		{anode(1, "sync", separateClients), separateTitle, "the same"},
 		{postgres, "PostgreSQL", "one shard, with row locks; survives a power loss; failover needs another program"},
 		{etcd, "etcd", "strictly serializable, one shard; syncs each write, so it survives a power loss"},
+		{anode(4, "async", 1), "anode, 4 shards, `async`", "strictly serializable across shards; a power loss takes up to 100 ms"},
+		{anode(1, "async", 1), "anode, 1 shard, `async`", "the same in one shard"},
+		{raft, "hashicorp/raft", "strictly serializable, one shard; nothing is on disk"},
+		{redis, "Redis, `WAIT 1`", "one shard; a failover can lose acknowledged writes and show old values; syncs once a second"},
 	}
 }
 

@@ -130,7 +130,7 @@ func memoryDir() string {
 func systems(o options, measured ...string) []system {
 	disk := cmp.Or(o.dir, os.TempDir())
 	o.anode.Parent = cmp.Or(o.dir, memoryDir())
-	if o.anode.Durability == "sync" || slices.Contains(measured, "raft-wal") || slices.Contains(measured, "etcd") ||
+	if cmp.Or(o.anode.Durability, "sync") == "sync" || slices.Contains(measured, "raft-wal") || slices.Contains(measured, "etcd") ||
 		slices.Contains(measured, "etcd-tls") || slices.Contains(measured, "postgres") {
 		o.anode.Parent = disk
 	}

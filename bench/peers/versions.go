@@ -84,7 +84,7 @@ func versionsCommand() *cobra.Command {
 	f.DurationVar(&v.warm, "warmup", 300*time.Millisecond, "duration of the load before each measurement")
 	f.IntVar(&v.keys, "keys", 10_000, "number of keys")
 	f.StringVar(&v.distribution, "distribution", "uniform", "distribution of the keys: uniform or zipfian")
-	f.StringVar(&v.cluster.Parent, "dir", "", "existing directory for the data of the nodes; by default in memory, where a write to disk costs almost nothing")
+	f.StringVar(&v.cluster.Parent, "dir", "", "existing directory for the data of the nodes; by default the temporary directory")
 	f.StringVar(&v.baseDurability, "base-durability", "", "durability of the base binary, if it is not to be the default")
 	f.StringVarP(&v.output, "output", "o", "text", "output format: text or json (one line per workload and number of clients)")
 	f.IntVar(&v.cluster.Shards, "shards", 1, "number of shards")
@@ -133,7 +133,6 @@ func (v *versions) try(ctx context.Context, role, program string, progress io.Wr
 // the cluster.
 func (v *versions) measureCluster(ctx context.Context, program, durability string) (all []runner.Report, err error) {
 	c := v.cluster
-	c.Parent = cmp.Or(c.Parent, memoryDir())
 	c.Program, c.Durability = program, durability
 	defer c.Remove()
 	if err := c.Start(ctx); err != nil {

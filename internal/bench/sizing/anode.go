@@ -34,7 +34,7 @@ type anodeSystem struct {
 
 func (a *anodeSystem) measure(ctx context.Context) (err error) {
 	a.cluster = launch.Cluster{Program: a.plan.Anode, Shards: 1, MaxShards: 2, Port: 19000 + os.Getpid()%64*12,
-		Admin: true, Key: launch.NewKey(), Extra: []string{"offload: off"}}
+		Admin: true, Durability: "async", Key: launch.NewKey(), Extra: []string{"offload: off"}}
 	a.group = &a.cluster.Group
 	defer a.group.Remove()
 	settle := func() error { return a.settle(ctx) }
