@@ -74,8 +74,8 @@ services:
       - /dev/shm:/dev/shm
       - /sys/fs/bpf:/sys/fs/bpf
 
-# Each node has its data in a volume. The newest writes are in shared memory first. It is the
-# host's, so that they survive the end of the containers. "docker-compose down -v" deletes the data.
+# Each node has its data in a volume, and "docker-compose down -v" deletes it. A node that has run
+# with durability: async finds its newest writes in the host's /dev/shm and /sys/fs/bpf.
 volumes: {node1: {}, node2: {}, node3: {}}
 
 # Addresses are fixed, because nodes keep the addresses of other nodes.

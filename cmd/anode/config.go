@@ -41,7 +41,11 @@ Exit codes:
 				return err
 			}
 			c := &s.Server
-			printWarnings(s.Warnings)
+			ofDisk, err := s.CheckFileSystem()
+			if err != nil { // the file may be meant for another host
+				ofDisk = []string{"the node would not start on this host: " + err.Error()}
+			}
+			printWarnings(append(s.Warnings, ofDisk...))
 			c.Topology = config.Present(c)
 			shards := 0
 			for _, g := range c.Topology.Groups {

@@ -62,6 +62,7 @@ Exit codes:
 				if t, err = doctor.TargetOf(cmd.Context(), s.Server); err != nil {
 					return err
 				}
+				t.Node.DurabilitySet = s.IsSet("durability")
 			}
 			_, t.Service = os.LookupEnv("INVOCATION_ID") // systemd sets it for services
 			if t.Prove = prove; prove && t.Device == "" {

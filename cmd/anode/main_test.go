@@ -29,6 +29,7 @@ var binary string
 
 func TestMain(m *testing.M) {
 	launch.ForgetShell()
+	launch.TempOnDisk()
 	os.Exit(func() int {
 		dir, err := os.MkdirTemp("", "anode")
 		if err != nil {

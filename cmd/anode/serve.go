@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -25,10 +26,12 @@ Without a file, the node is a cluster of its own: n1 at 127.0.0.1:7000, with
 its data in ./anode-data. Give it an --address in the network if other machines
 are to reach it. With --join, a node joins a running cluster; 'anode rebalance'
 then gives it replicas. Under the name of a dead node, it replaces that one.
-It takes encryption, durability and loss-window from the cluster, unless they
-are set. Only durability: memory must be set on each node. A setting that is
-left out weakens nothing: the data directory keeps these three, and key-file,
-clock-drift, tls-cert and tls-key.
+It takes encryption and loss-window from the cluster, unless they are set. A
+setting that is left out weakens nothing: the data directory keeps these two,
+and key-file, clock-drift, tls-cert and tls-key.
+
+By default a write is acknowledged when most replicas have it on disk. So a node
+refuses a data directory in memory, such as a tmpfs, unless durability is set.
 
 The nodes of a bootstrap use one configuration file, except for "node", and
 for "admin" and "data-dir" if several nodes share a host. 'anode config
@@ -86,11 +89,15 @@ func serveCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			ofDisk, err := settings.CheckFileSystem()
+			if err != nil {
+				return err
+			}
 			c, redis := &settings.Server, settings.Redis
 			signaled, release, log := asDaemon(cmd)
 			defer release()
 			c.Log, c.Reclaim = log.With("node", c.Name), reclaim
-			for _, warning := range settings.Warnings {
+			for _, warning := range slices.Concat(settings.Warnings, ofDisk) {
 				c.Log.Warn("configuration: "+warning, "file", path)
 			}
 			var process *child.Process

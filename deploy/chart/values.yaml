@@ -20,7 +20,7 @@ shardReplicas: 3
 # gives a new one the fewest that use all pods.
 shards: 0
 
-# Further keys of the configuration file, such as "durability: sync". `anode config example` lists
+# Further keys of the configuration file, such as "commit: log". `anode config example` lists
 # them.
 config: {}
 
@@ -51,8 +51,8 @@ backup:
     requests: {cpu: 50m, memory: 128Mi}
     limits: {memory: 2Gi}
 
-# Keep the newest writes in the host's /dev/shm, where they also survive the end of a pod. It needs
-# a privileged namespace.
+# With durability: async, keep the newest writes in the host's /dev/shm, where they also survive the
+# end of a pod. It needs a privileged namespace.
 hostShm: false
 # Use kernel offloads where the host supports them. It needs a privileged namespace.
 offloads: false

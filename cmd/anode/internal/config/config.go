@@ -101,7 +101,7 @@ type Node struct {
 func defaults() map[string]any {
 	timing, limits := paxos.DefaultTiming(), paxos.DefaultLimits()
 	return map[string]any{
-		"cluster": 0, "node": "", "data-dir": "", "durability": server.Async.String(), "loss-window": server.DefaultLossWindow, "commit": admin.CommitTapir, "key-file": "", "shards": 0, "replicas": 3, "nodes": nil, "placement": nil,
+		"cluster": 0, "node": "", "data-dir": "", "durability": server.Sync.String(), "loss-window": server.DefaultLossWindow, "commit": admin.CommitTapir, "key-file": "", "shards": 0, "replicas": 3, "nodes": nil, "placement": nil,
 		"heartbeat": time.Duration(timing.Heartbeat), "election-timeout": time.Duration(timing.Election),
 		"lease": time.Duration(timing.Lease), "clock-drift": ppm(timing.DriftPPM),
 		"transaction-timeout": time.Duration(0), "session-timeout": time.Duration(0),

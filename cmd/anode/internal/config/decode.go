@@ -58,7 +58,7 @@ func (s *source) decode(out any, defaults map[string]any) {
 			s.set(key, n, v.Addr().Interface())
 		case key == "encryption": // the default would send in clear
 			s.add("encryption has no value: write off, on or required")
-		case key == "shards" || key == "durability": // the default can cost data
+		case key == "shards": // the default can cost data
 			s.doubt("takes the default", "%s has no value: write one, or remove the line", key)
 		default:
 			s.warn("%s has no value, and the default applies: write one, or remove the line", key)

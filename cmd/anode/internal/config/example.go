@@ -103,10 +103,10 @@ data-dir: /var/lib/anode    # the data, and the votes of the replicas
 replicas: %d                 # of each shard: 1, 3, 5, 7 or 9; later: anode rebalance --replicas N
 shards: %d                   # at first; later: anode rebalance --shards N
 
-# What an acknowledged write survives. With memory, the loss of a minority of the replicas of a
-# shard. With async, also a crash of all processes at once; if most machines lose power, the last
-# loss-window is lost. With sync, a power loss, too; each write then waits for an fsync.
-# durability: async
+# What an acknowledged write survives. With sync, a power loss of all machines; each write waits
+# for an fsync. With async, a crash of all processes at once; if most machines lose power, the last
+# loss-window is lost. With memory, only the loss of a minority of the replicas of a shard.
+# durability: sync
 
 # With durability: async, how much a power loss of most machines may take. If the disks lag
 # by more, writes wait for them.

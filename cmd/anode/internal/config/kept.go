@@ -46,6 +46,7 @@ func (f *File) kept() []kept {
 	return []kept{
 		{"encryption", &f.Encryption, text(f.Encryption, f.Encryption != wire.EncryptionOff)},
 		{"key-file", &f.KeyFile, path(f.KeyFile)},
+		// It is the default, and is kept for a downgrade to a version with a weaker one.
 		{"durability", &f.Durability, text(f.Durability, string(f.Durability) == server.Sync.String())},
 		{"loss-window", &f.LossWindow, text(f.LossWindow, f.LossWindow < server.DefaultLossWindow)},
 		{"clock-drift", &f.Drift, text(f.Drift, int(f.Drift) > paxos.DefaultTiming().DriftPPM)},
@@ -124,9 +125,6 @@ func (s *Settings) Learn(nodes []*status.Node) (learned []string, err error) {
 	for _, n := range nodes {
 		if mode, _ := parseEncryption(n.Encryption); !s.IsSet("encryption") { // older versions report none
 			f.Encryption = max(f.Encryption, mode)
-		}
-		if n.Durability == server.Sync.String() && !s.IsSet("durability") {
-			f.Durability, s.Server.Durability = keyword(n.Durability), server.Sync
 		}
 		if n.LossWindow > 0 && !s.IsSet("loss-window") {
 			f.LossWindow = min(f.LossWindow, time.Duration(n.LossWindow))

@@ -33,15 +33,15 @@ func TestASettingThatIsLeftOutWeakensNothing(t *testing.T) {
 	dir, keys := t.TempDir(), write(t, "keys", goodKeys)
 	for _, step := range []struct{ lines, want string }{
 		{"durability: memory\nloss-window: 1s\nclock-drift: 10ppm", "off false memory 1s 10"},
-		{"", "off false async 100ms 2000"},
+		{"", "off false sync 100ms 2000"},
 		{"encryption: required\nkey-file: " + keys + "\ndurability: sync\nloss-window: 50ms\nclock-drift: 1%", "required true sync 50ms 10000"},
 		{"", "required true sync 50ms 10000"},
 		{"loss-window:", "required true sync 50ms 10000"},
 		{`key-file: ""`, "has kept them: encryption: required"},
 		{"encryption: on\ndurability: async", "on true async 50ms 10000"},
-		{"", "on true async 50ms 10000"},
-		{"encryption: off\nkey-file: ''\nloss-window: 100ms\nclock-drift: 2000ppm", "off false async 100ms 2000"},
-		{"", "off false async 100ms 2000"},
+		{"", "on true sync 50ms 10000"},
+		{"encryption: off\nkey-file: ''\nloss-window: 100ms\nclock-drift: 2000ppm", "off false sync 100ms 2000"},
+		{"durability: async", "off false async 100ms 2000"},
 	} {
 		if _, got := promises(t, dir, step.lines); !strings.Contains(got, step.want) {
 			t.Fatalf("with %q: %s, want %s", step.lines, got, step.want)

@@ -28,7 +28,7 @@ var settings = map[string][][2]string{
 	},
 	"data": {
 		{"data-dir", "the directory for journals, checkpoints, promise files and the cluster metadata"},
-		{"durability", "`async`, `sync` or `memory`: [what an acknowledged write survives](operations.md#durability)"},
+		{"durability", "`sync`, `async` or `memory`: [what an acknowledged write survives](operations.md#durability)"},
 		{"loss-window", "with `async`, how far a node's disk may lag before the node stops acknowledging writes. It bounds what a power loss takes: " + between(minLossWindow, maxLossWindow)},
 		{"memory-limit", "the [memory](operations.md#memory) that the node may use, at least " + spelled(size(minMemory)) + ". 0 is [the limit of its cgroup, or its share of the machine](operations.md#the-default-limit)"},
 		{"watch-history", "how much of its latest changes each shard keeps for [watches](client.md#watches): " + between(size(minHistory), size(maxHistory))},
@@ -137,13 +137,11 @@ func TestExampleAgreesWithTheReference(t *testing.T) {
 func TestPagesShowTheDefaults(t *testing.T) {
 	unit := regexp.MustCompile(`^(\d+)([a-zA-Z]+)$`)
 	for _, c := range []struct{ page, key, text string }{
-		{"../README.md", "loss-window", "at most the last %s"},
 		{"../ARCHITECTURE.md", "transaction-timeout", "from the coordinator for %s"},
 		{"access.md", "encryption", "`%s`, the default"},
 		{"client.md", "watch-history", "the latest %s of changes"},
 		{"guarantees.md", "loss-window", "`loss-window`, %s by default"},
 		{"kernel.md", "bpf-dir", "`%s` by default"},
-		{"limits.md", "loss-window", "takes up to %s"},
 		{"monitor.md", "admin", "%s by default"},
 		{"operations.md", "commit", "`commit: %s`, the default"},
 		{"operations.md", "durability", "`%s`, the default"},

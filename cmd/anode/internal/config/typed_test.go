@@ -152,7 +152,6 @@ func TestMisreadValues(t *testing.T) {
 		{with("", "---\n]"), with("", ""), "after the end of the first YAML document"},
 		{with("", "Shards: 2"), with("shards: 4", "shards: 2"), "is set twice"},
 		{with("shards: 4", "shards:"), with("shards: 4", ""), "shards has no value"},
-		{with("", "durability:"), with("", ""), "durability has no value"},
 		{with("", "admin.pprof: true"), with("", ""), "keys have no points"},
 		{with(": data", ": !env data"), with("", ""), "the YAML tag !env"},
 		{with("10.0.0.2", "http://b"), "", "this is a URL"},
@@ -230,9 +229,9 @@ func TestWarnings(t *testing.T) {
 	keys := write(t, "keys", goodKeys+`redis-password: "sixteen characters"`)
 	wantWarning(t, mustLoad(t, with("", "key-file: "+keys)), "the whole rest of the line is the password")
 	t.Setenv("ANODE_ADMIN_PORT", "tcp://10.1.2.3:7070")
-	t.Setenv("ANODE_DURABILTY", "sync")
+	t.Setenv("ANODE_DURABILTY", "async")
 	s := mustLoad(t, good)
-	if wantWarning(t, s, "do you mean ANODE_DURABILITY?"); s.Server.Durability != server.Async {
+	if wantWarning(t, s, "do you mean ANODE_DURABILITY?"); s.Server.Durability != server.Sync {
 		t.Errorf("%+v", s)
 	}
 }

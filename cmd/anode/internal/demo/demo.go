@@ -83,18 +83,10 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	return report, report.check(recorded.Bytes(), cfg.Events)
 }
 
-// start starts the cluster. Its data survives killed processes.
+// start starts the cluster, with the default settings of nodes.
 func (cfg *Config) start(ctx context.Context) (*local.Cluster, error) {
-	c := local.Config{Nodes: cfg.Nodes, Shards: cfg.Shards, MaxShards: cfg.Shards + 1, Log: cfg.Log, Offload: cfg.Offload,
-		Durability: server.Async, Encryption: wire.EncryptionRequired}
-	cluster, err := local.Start(ctx, c)
-	if err == nil || ctx.Err() != nil {
-		return cluster, err
-	}
-	// Containers often have little shared memory, and some systems have none.
-	cfg.say("durability is sync, because async is not possible: %v", err)
-	c.Durability = server.Sync
-	return local.Start(ctx, c)
+	return local.Start(ctx, local.Config{Nodes: cfg.Nodes, Shards: cfg.Shards, MaxShards: cfg.Shards + 1, Log: cfg.Log, Offload: cfg.Offload,
+		Durability: server.Sync, EarlyCommits: true, Encryption: wire.EncryptionRequired})
 }
 
 // play runs the load, and kills nodes in the meantime. It takes longer than cfg.For if the machine

@@ -31,11 +31,18 @@ func (m *Machine) disk(t Target) []Finding {
 	return []Finding{m.dataDir(t.Node)}
 }
 
-// dataDir times synced writes in the data directory.
+// dataDir checks that the data directory is on a disk, and times synced writes there.
 func (m *Machine) dataDir(n *Node) Finding {
 	const check = "data directory"
-	took, err := m.Sync(n.DataDir)
 	f := ok(check, "%s", n.DataDir)
+	if kind := m.Volatile(n.DataDir); kind != "" {
+		problem := fmt.Sprintf("it is on %s, so a power loss or a reboot takes all that the node has stored", kind)
+		if n.DurabilitySet {
+			return f.warn(problem, "put data-dir on a disk")
+		}
+		return f.fail(problem+"; the node does not start", "put data-dir on a disk; to run there anyway, write durability: sync")
+	}
+	took, err := m.Sync(n.DataDir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		f.Found += " does not exist yet; the node creates it"
@@ -48,7 +55,7 @@ func (m *Machine) dataDir(n *Node) Finding {
 	f.Found += fmt.Sprintf("; a synced write takes %v, and %v at most", typical.Round(10*time.Microsecond), took[len(took)-1].Round(10*time.Microsecond))
 	switch {
 	case n.Durability == server.Sync && typical > slowSync:
-		return f.warn("the disk is slow, and every write of a client waits for it", "use a disk with a write cache that survives a power cut, or durability: async")
+		return f.warn("the disk is slow, and every write of a client waits for it", "use a disk with a write cache that survives a power loss")
 	case n.Durability == server.Async && typical > slowDisk:
 		return f.warn("the disk is slow, and writes can wait for it", "use a faster disk, or a longer loss-window")
 	}

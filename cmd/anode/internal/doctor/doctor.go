@@ -75,7 +75,9 @@ type Node struct {
 	DataDir    string
 	BPFDir     string // empty without offloads
 	Durability server.Durability
-	Replicas   int // on this node
+	// DurabilitySet means that the operator has chosen the durability.
+	DurabilitySet bool
+	Replicas      int // on this node
 	// NativeXDP is the setting native-xdp.
 	NativeXDP bool
 	// Open means that there are no keys.

@@ -58,6 +58,7 @@ func healthy() *patient {
 		Root: p.files, Release: "6.8.0-40-generic", Load: func() error { return nil }, Bind: func(netip.AddrPort) error { return nil },
 		Prove:    func(string, bpf.AttachMode, []netip.Addr) error { return nil },
 		BootTime: tick, SinceStart: tick, Sleep: func(d time.Duration) { now += d },
+		Volatile: func(string) string { return "" },
 		Sync: func(string) ([]time.Duration, error) {
 			return []time.Duration{time.Second, time.Millisecond, time.Millisecond}, nil
 		},
@@ -141,7 +142,13 @@ func TestProblems(t *testing.T) {
 		{"a slow disk", func(p *patient) {
 			p.target.Node.Durability = server.Sync
 			p.Sync = func(string) ([]time.Duration, error) { return []time.Duration{20 * time.Millisecond}, nil }
-		}, "data directory", Warn, "every write of a client waits", "durability: async"},
+		}, "data directory", Warn, "every write of a client waits", "write cache"},
+		{"a tmpfs", func(p *patient) {
+			p.Volatile = func(string) string { return "a tmpfs" }
+		}, "data directory", Fail, "on a tmpfs", "write durability: sync"},
+		{"a tmpfs on purpose", func(p *patient) {
+			p.Volatile, p.target.Node.DurabilitySet = func(string) string { return "a tmpfs" }, true
+		}, "data directory", Warn, "on a tmpfs", "on a disk"},
 		{"a disk that is too slow for any mode", func(p *patient) {
 			p.Sync = func(string) ([]time.Duration, error) { return []time.Duration{200 * time.Millisecond}, nil }
 		}, "data directory", Warn, "writes can wait", "faster"},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/anodekv/anode/bpf"
 	"github.com/anodekv/anode/internal/base/hosts"
+	"github.com/anodekv/anode/internal/base/volatile"
 	"github.com/anodekv/anode/paxos/transport"
 )
 
@@ -40,7 +41,9 @@ type Machine struct {
 	// Sync times synced writes in a directory. Free returns how many bytes a file system has room
 	// for.
 	Sync func(dir string) ([]time.Duration, error)
-	Free func(path string) (int64, error)
+	// Volatile is [volatile.Kind].
+	Volatile func(dir string) string
+	Free     func(path string) (int64, error)
 	// Pin tests whether the kernel can store entries in a directory.
 	Pin func(dir string) error
 }
@@ -66,7 +69,7 @@ func This() *Machine {
 		Root: os.DirFS("/"), Release: release(), Load: bpf.Probe, Bind: bind, ProbePath: probePath,
 		Prove:    func(device string, r bpf.AttachMode, peers []netip.Addr) error { return bpf.Prove(device, r, peers...) },
 		BootTime: bootTime, SinceStart: sinceStart,
-		Devices: devices, Device: device, Sleep: time.Sleep, Sync: timeSyncs, Free: free, Pin: bpf.CheckPins,
+		Devices: devices, Device: device, Sleep: time.Sleep, Sync: timeSyncs, Volatile: volatile.Kind, Free: free, Pin: bpf.CheckPins,
 		Route: route, Policies: policies,
 	}
 }
