@@ -63,6 +63,16 @@ func (c *Core) currentClaims() []Op {
 	return ops
 }
 
+// choseBeyond reports whether a chosen op follows the end of a later view's log. That log should
+// have every op that was chosen before, so other disks have forgotten the op. This replica may have
+// its only copy, and must not go on.
+//
+// The ops with which the replica has entered its configuration prove nothing. It has copied them,
+// perhaps from the leader of that very view.
+func (l *oplog) choseBeyond(end Op, entered Claim) bool {
+	return l.chosen > max(end, entered.Op)
+}
+
 // giveUp ends this core because its state is incomplete. The replica starts again, in a new
 // incarnation, and recovers. The record keeps a restart from taking the journal for complete.
 func (c *Core) giveUp() {

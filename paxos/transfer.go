@@ -11,11 +11,8 @@ import (
 // then voted in another view change, it would have forgotten ops that it has acknowledged.
 
 // startTransfer begins to copy the log of a source, up to the op need.
-//
-// The log of a view has every op that was chosen before. If it ends below this replica's chosen op,
-// other disks have forgotten that op. This replica may have its only copy, and must not go on.
 func (c *Core) startTransfer(purpose Purpose, source ReplicaID, view View, need Op) {
-	if need < c.log.chosen {
+	if c.log.choseBeyond(need, c.conf.entered) {
 		c.out.Differs = true
 		return
 	}

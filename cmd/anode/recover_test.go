@@ -196,7 +196,7 @@ func TestAllNodesAreKilledAndLoseNothing(t *testing.T) {
 		t.Errorf("after the restart: %q", got)
 	}
 	p.eventually("all are complete", func(r *admin.ReplicaStatus) bool { return r.Journal.Complete && r.Journal.Syncs > 0 && !r.Lost })
-	if out, _, _ := run(t, "status", "--admin", p.admin(0)); !strings.Contains(out, "\nnode a: durability async") || strings.Contains(out, "no complete copy") {
+	if out, _, _ := run(t, "status", "--admin", p.admin(0)); !strings.Contains(out, "\nnode a: durability sync") || strings.Contains(out, "no complete copy") {
 		t.Error(out)
 	}
 }

@@ -92,7 +92,7 @@ var restricted = []restriction{
 	{"go.yaml.in/yaml/...", []string{"./cmd/anode/internal/config"}},
 	{"github.com/hashicorp/go-msgpack/...", []string{"./paxos/wire"}},
 	{"github.com/cilium/ebpf/...", []string{"./bpf", "./bench/lab/netns"}},
-	{"github.com/prometheus/...", []string{"./shard/admin", "./cmd/..."}},
+	{"github.com/prometheus/...", []string{"./shard/admin", "./cmd/...", "./internal/base/volatile"}},
 }
 
 // with returns list and more in a new slice, so that rows never share a backing array.
