@@ -186,7 +186,7 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 	id, seed, v := s.Group, drawNumber(), n.view()
 	cfg := paxos.Config{
 		Timing: n.cfg.Timing, Limits: n.limits(), Saved: saved, Rand: rand.New(rand.NewSource(int64(seed))),
-		Journal: n.cfg.Durability != Memory, AwaitSync: n.cfg.Durability == Sync, HoldsReplies: true, ColdStart: n.cfg.coldStart(),
+		Journal: n.cfg.Durability != Memory, AwaitSync: n.cfg.Durability == Sync, HoldsReplies: true, ColdStart: n.cfg.coldStart(s.journal),
 		Levels: paxos.Levels{Known: feature.Newest, Allowed: n.cfg.FeatureLevel},
 	}
 	if s.journal != nil {

@@ -93,6 +93,14 @@ func newCluster(t *testing.T, shards int) *cluster {
 	return c
 }
 
+// configure adds a line to the configuration file.
+func (c *cluster) configure(line string) {
+	c.t.Helper()
+	config, err := os.ReadFile(c.path("anode.yaml"))
+	c.must(err)
+	c.write("anode.yaml", string(config)+line+"\n")
+}
+
 func (c *cluster) path(name string) string { return filepath.Join(c.dir, name) }
 
 func (c *cluster) dataDir(i int) string { return c.path(fmt.Sprintf("n%d", i)) }

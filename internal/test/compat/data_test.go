@@ -48,6 +48,7 @@ func testDirectories(t *testing.T, end func(*cluster)) {
 		// The second start reads files to which both builds have written.
 		for range 2 {
 			c.startAll(now)
+			c.checkDurability(0, "sync")
 			if got := c.run(now, "get", "last"); got != "write\n" {
 				t.Errorf("the last write is %q", got)
 			}

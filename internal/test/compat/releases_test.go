@@ -45,6 +45,9 @@ type release struct {
 	metricsQuery string
 }
 
+// last reports whether no release has followed.
+func (r release) last() bool { return r == releases[len(releases)-1] }
+
 // build is a source tree and its binary.
 type build struct{ source, anode string }
 

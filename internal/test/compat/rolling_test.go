@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"strconv"
 	"strings"
@@ -31,6 +32,9 @@ const accounts = 16
 func TestRollingUpgrade(t *testing.T) {
 	eachRelease(t, rolling, func(t *testing.T, r release, old, now build) {
 		c := newCluster(t, 4)
+		if !r.last() {
+			c.configure("durability: async") // so that the kernels acknowledge entries throughout
+		}
 		c.startAll(old)
 		stamp := c.checkStamps(old, now)
 		watch := c.spawn(old, "watch.log", "watch", "count/", "--after", stamp, "-o", "json")
@@ -53,7 +57,11 @@ func TestRollingUpgrade(t *testing.T) {
 			}
 			c.start(step.node, step.to)
 			c.awaitReady()
-			c.awaitOffloaded(step.node)
+			if r.last() {
+				c.checkDurability(step.node, "sync") // also after it has gone back
+			} else {
+				c.awaitOffloaded(step.node)
+			}
 			b.awaitProgress()
 		}
 		c.awaitNewestLevel()
@@ -90,6 +98,16 @@ func TestRollingUpgrade(t *testing.T) {
 		c.awaitEqualReplicas()
 		t.Logf("the switch took %v", time.Since(began))
 	})
+}
+
+func (c *cluster) checkDurability(node int, want string) {
+	c.t.Helper()
+	var s struct{ Durability string }
+	_, _, answer, err := ask(node, http.MethodGet, "/status", "")
+	c.must(errors.Join(err, json.Unmarshal([]byte(answer), &s)))
+	if s.Durability != want {
+		c.t.Errorf("n%d has durability %s, want %s", node, s.Durability, want)
+	}
 }
 
 // awaitOffloaded waits until the kernel has acknowledged entries for a node.
