@@ -198,7 +198,7 @@ torture: ## inject faults into clusters of real processes and check what clients
 	$(GO) run ./cmd/anode-lab torture --for 1s --seed $$(( $(SEED) + 2 )) --offload on --access --moves --durability async -o json
 	$(GO) run ./cmd/anode-lab torture --for 1s --seed $$(( $(SEED) + 3 )) --changes -o json
 	$(GO) run ./cmd/anode-lab torture --for 1s --seed $(SEED) --lasting -o json
-	$(GO) run ./cmd/anode-lab torture --for 1s --seed $(SEED) --power -o json
+	$(GO) run ./cmd/anode-lab torture --for 20s --seed $(SEED) --power -o json
 	$(GO) run ./cmd/anode-lab torture --for 1s --seed $(SEED) --power --durability async -o json
 
 .PHONY: lint
