@@ -86,7 +86,7 @@ func (c *Client) findCopies(ctx context.Context) ([]Copy, []replicaAt, error) {
 func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (_ *Copy, silent []replicaAt, _ error) {
 	page := coordinator.Page{Group: g, ScanRequest: txn.ScanRequest{Limit: 1, Linearizable: true}} // a leader may have just lost its followers
 	_, err := c.pageWithin(ctx, times.LeaderWait, page)
-	if err == nil || !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrDataLoss) || ctx.Err() != nil {
+	if err == nil || !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrDataLoss) || errors.Is(err, link.ErrRestoring) || ctx.Err() != nil {
 		return nil, nil, err
 	}
 	members := c.conn.Topology().Groups[g].Members

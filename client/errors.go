@@ -10,6 +10,7 @@ import (
 
 	"github.com/anodekv/anode/internal/access/login"
 	"github.com/anodekv/anode/internal/client/conn"
+	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
@@ -46,7 +47,7 @@ var (
 	// ErrReadOnly means that a function passed to [Client.View] tried to write.
 	ErrReadOnly = errors.New("read-only transaction")
 	// ErrUnavailable means that a shard was not reachable or could not serve before the context
-	// ended. Nothing was applied.
+	// ended, or that a restore has closed it. Nothing was applied.
 	ErrUnavailable = errors.New("unavailable")
 	// ErrDataLoss means that a shard has lost its data. It is closed until a node that has the data
 	// is back, or an operator decides with `anode recover`. Nothing was applied, unless the error
@@ -142,7 +143,7 @@ func (o Obstacle) Error() string { return o.String() }
 
 // Is makes every error an [ErrDataLoss] whose cause is a shard without its data.
 func (o Obstacle) Is(target error) bool {
-	return target == ErrDataLoss && o.Reason == txn.ReasonDataLoss
+	return target == ErrDataLoss && o.Reason == txn.ReasonDataLoss || target == link.ErrRestoring && o.Reason == txn.ReasonRestoring
 }
 
 // explain adds what the client knows about the cause to the error of a call: that the client has

@@ -134,7 +134,7 @@ func (r *TxnReply) fields(c coder.Coder) []byte {
 }
 
 func (r *ReadRequest) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(8, r.Ownership != 0, r.Purpose != 0, r.Turn != 0, len(r.Stable) > 0, len(r.Written) > 0, r.Asks, r.Small, len(r.Announced) > 0, r.Cache != 0)
+	optional := c.StructWithOptional(8, r.Ownership != 0, r.Purpose != 0, r.Turn != 0, len(r.Stable) > 0, len(r.Written) > 0, r.Asks, r.Small, len(r.Announced) > 0, r.Cache != 0, r.Restore != 0)
 	coder.Uint(&c, &r.Nonce)
 	c.BytesList(&r.Keys)
 	c.Bool(&r.Linearizable)
@@ -169,6 +169,9 @@ func (r *ReadRequest) fields(c coder.Coder) []byte {
 	}
 	if optional > 8 {
 		coder.Uint(&c, &r.Cache)
+	}
+	if optional > 9 {
+		coder.Uint(&c, &r.Restore)
 	}
 	return c.End()
 }

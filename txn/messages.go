@@ -55,6 +55,8 @@ type ReadRequest struct {
 	// Cache is not zero if the client can use the answers of the leader's kernel for this read.
 	// Package internal/txn/cached has the values.
 	Cache uint8
+	// Restore is the number of the restore that sends the request, or 0 from any other client.
+	Restore uint64
 }
 
 // Value is the result for one key. At is the position of the version, or the position of the read
@@ -98,9 +100,10 @@ type ReadReply struct {
 type ValidateRequest struct {
 	Nonce uint64
 	Work  Work // without writes
-	// Ownership and Asks are the same as in [ReadRequest].
+	// Ownership, Asks and Restore are the same as in [ReadRequest].
 	Ownership wire.Op
 	Asks      bool
+	Restore   uint64
 }
 
 // ValidateReply answers a [ValidateRequest]. If Valid is false, Key is a key that has changed.
@@ -327,13 +330,15 @@ const (
 	ReasonLocked
 	// ReasonStranded: the same, but that transaction waits for Shard, which does not serve.
 	ReasonStranded
+	// ReasonRestoring: a restore has closed the shard to other clients.
+	ReasonRestoring
 	// Reasons is higher than the reasons before ReasonDenied. It is the length of exported arrays,
 	// so it cannot grow.
 	Reasons = ReasonDenied
 )
 
 var reasonNames = [...]string{"", "not the leader", "leader not ready", "overloaded", "waited too long for another transaction", "wrong shard", "too large", "malformed", "too old", "clock was ahead", "unproven", "out of memory",
-	"closed: start all nodes of the shard; if that does not help, run `anode recover` on one of them", "denied", "older transactions go first", "a key is locked", "it does not serve"}
+	"closed: start all nodes of the shard; if that does not help, run `anode recover` on one of them", "denied", "older transactions go first", "a key is locked", "it does not serve", "closed"}
 
 func (r Reason) String() string {
 	if int(r) < len(reasonNames) && r > 0 {
@@ -362,7 +367,7 @@ var (
 	TopologyReplyBody   = wire.Define[TopologyReply](wire.KindTopologyReply)
 	ReadRequestBody     = coder.Define(wire.KindRead, (*ReadRequest).fields)
 	ReadReplyBody       = coder.Define(wire.KindReadReply, (*ReadReply).fields)
-	ValidateRequestBody = wire.DefineWithTail[ValidateRequest](wire.KindValidate, 2)
+	ValidateRequestBody = wire.DefineWithTail[ValidateRequest](wire.KindValidate, 3)
 	ValidateReplyBody   = coder.Define(wire.KindValidateReply, (*ValidateReply).fields)
 	OpenSessionBody     = wire.DefineWithTail[OpenSession](wire.KindOpenSession, 2)
 	SessionReplyBody    = wire.Define[SessionReply](wire.KindSessionReply)

@@ -45,9 +45,10 @@ type ScanRequest struct {
 	Ownership wire.Op
 	// KeysOnly leaves out the values. Older servers send them all the same.
 	KeysOnly bool
-	// Asks and Small are the same as in [ReadRequest].
-	Asks  bool
-	Small bool
+	// Asks, Small and Restore are the same as in [ReadRequest].
+	Asks    bool
+	Small   bool
+	Restore uint64
 }
 
 // Pair is a key with its value.
@@ -141,6 +142,6 @@ func (r *ScanReply) fields(c coder.Coder) []byte {
 
 // Message bodies.
 var (
-	ScanRequestBody = wire.DefineWithTail[ScanRequest](wire.KindScan, 4)
+	ScanRequestBody = wire.DefineWithTail[ScanRequest](wire.KindScan, 5)
 	ScanReplyBody   = coder.Define(wire.KindScanReply, (*ScanReply).fields)
 )

@@ -51,14 +51,15 @@ func TestSlowUsersAreRestored(t *testing.T) {
 			t.Fatalf("%v: %s%s, want %q", args, out, errs, says)
 		}
 	}
-	for _, from := range []string{in + "dump", in + "backup --at " + dumped.Time} {
-		start()
-		f.want(1, "was taken without --users", "restore --users "+in+"plain")
-		f.want(0, "the users are left out", "restore "+from)
-		f.want(0, "repeat all later revocations", "restore --resume --users "+from)
-		shop("v\n", "get", "k")
-		shop("may not write", "put", "k", "w")
-	}
+	start()
+	f.want(0, "", "restore --users "+in+"backup --at "+dumped.Time) // the revocation is later
+	shop("revoked", "get", "k")
+	start()
+	f.want(1, "was taken without --users", "restore --users "+in+"plain")
+	f.want(0, "the users are left out", "restore "+in+"dump")
+	f.want(0, "repeat all later revocations", "restore --resume --users "+in+"dump")
+	shop("v\n", "get", "k")
+	shop("may not write", "put", "k", "w")
 	f.want(0, "", "restore --resume --users "+in+"backup")
 	f.want(0, "", "restore --resume --users "+in+"dump") // it undoes no revocation that the cluster knows
 	shop("revoked", "get", "k")

@@ -44,8 +44,8 @@ only if the exit code is 0. Dumps have checksums and are not encrypted.
 
 The dump fails if a shard has no leader. With --incomplete, it has what one
 node still holds of such a shard. Recent writes can be missing, and
-transactions over several shards can be torn. Either way, the dump waits for
-nodes that load their data.
+transactions over several shards can be torn. 'anode restore' then needs
+--incomplete, too. Either way, the dump waits for nodes that load their data.
 
 Exit codes:
   0  success

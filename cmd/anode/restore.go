@@ -13,6 +13,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
+	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/internal/base/input"
 )
 
@@ -29,26 +30,30 @@ $TMPDIR.
 With the DIR of 'anode backup', restore all keys as they were at the time that
 --at names, or at the end of the backup: everything that was committed by then,
 and nothing else. The time is compared with commit timestamps. The command first
-makes a dump in $TMPDIR, which needs room for twice the data. A backup that is
-known to lack writes fails --check, and is restored only with --incomplete.
---check also prints all times that the backup has, and its gaps.
+makes a dump in $TMPDIR, which needs room for twice the data. --check also
+prints all times that the backup has, and its gaps.
+
+A dump or a backup that is known to lack writes is checked or restored only
+with --incomplete.
 
 With --users, also restore the users and their permissions as they were at that
-time. Credentials that were revoked later are valid again. Each backup has the
-users. A dump has them if it was taken with --users.
+time. A credential stays revoked if any part of the backup has its revocation.
+Each backup has the users. A dump has them if it was taken with --users.
 
-A restore consists of many transactions. Let clients in when it is done.
 Keys keep the time at which they expire. If it has passed, they are left out.
 
-With --resume, continue an interrupted restore. Keys that have the value of the
-dump are skipped, and a key with another value ends the restore.
+The shards are closed to other clients until the restore has ended, also if it
+is interrupted. With --resume, continue an interrupted restore. Keys that have
+the value of the dump are skipped, and a key with another value ends the
+restore. With --abandon, give it up: the shards open with the keys that it has
+written.
 
 With --shard, restore one shard that has lost its data, in the cluster that was
-dumped. Only missing keys of the slots that it owns now are written. The other
-shards are newer than the dump: transactions over several shards can come back
-in part, and deleted keys can come back. A Redis collection comes back with its
-elements on other shards, unless it exists under another name. To find out, the
-restore reads all keys.
+dumped. No shard is closed. Only missing keys of the slots that it owns now are
+written. The other shards are newer than the dump: transactions over several
+shards can come back in part, and deleted keys can come back. A Redis collection
+comes back with its elements on other shards, unless it exists under another
+name. To find out, the restore reads all keys.
 
 Exit codes:
   0  success
@@ -57,12 +62,24 @@ Exit codes:
   anode restore monday.anode
   zcat monday.anode.gz | anode restore -
   anode restore --resume monday.anode
+  anode restore --abandon
   anode restore --shard 0 monday.anode
   anode restore --at 2026-12-17T20:17:49Z /backup`,
-		Args:              cobra.ExactArgs(1),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if r.abandon && len(args) > 0 {
+				return errors.New("--abandon takes no file: it gives up the restore that has closed the cluster")
+			}
+			if r.abandon {
+				return nil
+			}
+			return cobra.ExactArgs(1)(cmd, args)
+		},
 		ValidArgsFunction: completeFirst(cobra.ShellCompDirectiveDefault),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.cmd = cmd
+			if r.abandon {
+				return withAllKeys(cmd, r.giveUp)
+			}
 			path, err := pathArgument(args[0])
 			if err != nil {
 				return err
@@ -81,10 +98,13 @@ Exit codes:
 	cmd.Flags().BoolVar(&r.check, "check", false, "only check the dump or the backup")
 	cmd.Flags().BoolVar(&r.resume, "resume", false, "continue an interrupted restore")
 	cmd.Flags().Uint32Var(&r.shard, "shard", 0, "`number` of the only shard to restore; writes only missing keys")
-	cmd.Flags().BoolVar(&r.incomplete, "incomplete", false, "restore a backup although it is known to lack writes")
+	cmd.Flags().BoolVar(&r.incomplete, "incomplete", false, "accept a dump or a backup that is known to lack writes")
 	cmd.Flags().BoolVar(&r.users, "users", false, "also restore the users and their permissions; needs an admin")
-	cmd.MarkFlagsMutuallyExclusive("check", "resume", "shard")
-	cmd.MarkFlagsMutuallyExclusive("check", "incomplete")
+	cmd.Flags().BoolVar(&r.abandon, "abandon", false, "give up a restore, and open the shards with the keys that it has written")
+	cmd.MarkFlagsMutuallyExclusive("check", "resume", "shard", "abandon")
+	for _, other := range []string{"at", "incomplete", "users"} {
+		cmd.MarkFlagsMutuallyExclusive("abandon", other)
+	}
 	return cmd
 }
 
@@ -94,6 +114,7 @@ type restoreRun struct {
 	at            string
 	resume, check bool
 	incomplete    bool
+	abandon       bool
 	users         bool
 	shard         uint32
 }
@@ -118,33 +139,74 @@ func (r *restoreRun) dump(path string) error {
 		return errors.New("the dump was taken without --users, and has none; nothing was written\n" +
 			"Hint: restore it without --users; `anode user sync` reads a list of users")
 	}
-	if r.check {
-		return printSummary(os.Stdout, outputOf(r.cmd), "ok", &whole, backupTimes{})
+	result, lacks := "ok", r.checkComplete(&whole)
+	if len(whole.Incomplete) > 0 {
+		result = "incomplete"
 	}
-	return r.write(file, &whole)
-}
-
-// write restores a dump that is known to be complete.
-func (r *restoreRun) write(file *dump.File, whole *dump.Summary) error {
-	if err := r.checkUsers(&whole.Head); err != nil {
-		return err
+	if r.check {
+		return errors.Join(lacks, printSummary(os.Stdout, outputOf(r.cmd), result, &whole, backupTimes{}))
 	}
 	for _, i := range incompleteShards(&whole.Head) {
 		fmt.Fprintln(os.Stderr, &i)
 	}
+	if lacks != nil {
+		return lacks
+	}
+	return r.write(file, &whole)
+}
+
+// checkComplete refuses a dump of shards without a leader, unless --incomplete accepts it.
+func (r *restoreRun) checkComplete(whole *dump.Summary) error {
+	if len(whole.Incomplete) == 0 || r.incomplete {
+		return nil
+	}
+	var shards []uint32
+	for _, i := range whole.Incomplete {
+		shards = append(shards, i.Shard)
+	}
+	return refuseIncomplete(fmt.Errorf("the dump is not complete: %s had no leader", overview.ShardList(shards)), whole.Pairs)
+}
+
+func refuseIncomplete(lacks error, keys uint64) error {
+	return fmt.Errorf("%w\nHint: nothing was written; `anode restore --incomplete` restores the %d keys that it has", lacks, keys)
+}
+
+// giveUp opens the shards that a restore has closed.
+func (r *restoreRun) giveUp(ctx context.Context, db *client.Client, timeout time.Duration) error {
+	closed, err := dump.Abandon(ctx, db, timeout)
+	if err != nil {
+		return err
+	}
+	result, text := "abandoned", "abandoned: the shards serve the keys that the restore has written"
+	if !closed {
+		result, text = "unchanged", "unchanged: no restore has closed a shard"
+	}
+	return printResult(r.cmd, map[string]string{"result": result}, "%s\n", text)
+}
+
+// write restores a dump that has been verified.
+func (r *restoreRun) write(file *dump.File, whole *dump.Summary) error {
+	if err := r.checkUsers(&whole.Head); err != nil {
+		return err
+	}
 	return withAllKeys(r.cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
 		to := dump.Restore{DB: db, File: file, Whole: *whole, Timeout: timeout, Resume: r.resume, Progress: longProgress()}
+		to.Warn = func(text string) { printWarnings([]string{text}) }
+		valid := 0
 		if r.users {
 			to.Flags = "--users "
+			to.Finish = func() (err error) {
+				valid, err = r.restoreUsers(&whole.Head)
+				return err
+			}
+		}
+		if r.incomplete {
+			to.Flags += "--incomplete "
 		}
 		if r.oneShard() {
 			to.Shard = &r.shard
 		}
 		counts, err := to.Run(ctx)
-		valid := 0
-		if err == nil && r.users {
-			valid, err = r.restoreUsers(&whole.Head)
-		}
 		if err != nil {
 			return err
 		}
@@ -226,7 +288,10 @@ func (r *restoreRun) replay(from *backup.Archive, at time.Time, out io.Writer) (
 	for _, damage := range from.Damaged {
 		fmt.Fprintln(os.Stderr, "warning:", damage)
 	}
-	result := "ok"
+	var lacks error
+	if from.Restoring {
+		lacks = errors.New("the backup is not complete: at that time a restore into the cluster had begun and not ended")
+	}
 	if at.IsZero() {
 		end := time.Unix(0, s.Time)
 		if len(has.Behind) > 0 {
@@ -235,11 +300,15 @@ func (r *restoreRun) replay(from *backup.Archive, at time.Time, out io.Writer) (
 		if early := from.End().Sub(end); early > 0 {
 			fmt.Fprintf(os.Stderr, "warning: the last %v of the backup cannot be restored, because it lacks the outcome of a transaction\n", early)
 		}
-		if lacks := from.Lacks(end); lacks != nil && r.incomplete {
+		lacks = errors.Join(lacks, from.Lacks(end))
+	}
+	result := "ok"
+	if lacks != nil {
+		result = "incomplete"
+		if r.incomplete {
 			fmt.Fprintln(os.Stderr, "warning:", lacks)
-		} else if lacks != nil {
-			result = "incomplete"
-			err = fmt.Errorf("%w\nHint: nothing was written; `anode restore --incomplete` restores the %d keys that it has", lacks, s.Pairs)
+		} else {
+			err = refuseIncomplete(lacks, s.Pairs)
 		}
 	}
 	if r.check {

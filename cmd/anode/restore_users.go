@@ -34,11 +34,11 @@ func (r *restoreRun) restoreUsers(h *dump.Head) (valid int, err error) {
 		return l.Write(lacking...)
 	})
 	if err != nil {
-		return 0, fmt.Errorf("the keys are restored, but not the users: %w\nHint: repeat the command with --resume", err)
+		return 0, fmt.Errorf("the keys are restored, but not the users: %w", err)
 	}
 	if valid > 0 {
 		printWarnings([]string{"the users are those of " + time.Unix(0, h.Time).UTC().Format(time.RFC3339) +
-			": repeat all later revocations and changes of rights; see `anode user list`"})
+			": repeat all later revocations that the dump or backup cannot have, and all later changes of permissions; see `anode user list`"})
 	}
 	return valid, nil
 }

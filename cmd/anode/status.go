@@ -66,7 +66,8 @@ the admin endpoint returns, one line for each node.
 Exit codes:
   0  all nodes are ready, as 'anode health' says, and all shards serve; with
      --admin: the nodes that were asked are ready
-  1  a node is not ready or does not answer, or a shard is down or full`,
+  1  a node is not ready or does not answer, or a shard is down, full or
+     closed by a restore`,
 		Example: `  anode status
   anode status -o json | jq '.shards[] | select(.state != "ok")'
   anode status --admin 127.0.0.1:7070,127.0.0.1:7071`,

@@ -85,7 +85,15 @@ func TestASurvivorsCopyIsDumpedAndRecovered(t *testing.T) {
 		t.Errorf("a dump without a leader: exit code %d, %s", exit, errs)
 	}
 	out := p.must("dump", "--incomplete", file)
-	checked, _, _ := run(t, "restore", "--check", file)
+	for _, args := range [][]string{{"restore", "--check", file}, append([]string{"restore", file}, p.reach()...)} {
+		if _, errs, exit := run(t, args...); exit != 1 || !strings.Contains(errs, "`anode restore --incomplete` restores the 200 keys") {
+			t.Errorf("%v: exit code %d, %s", args, exit, errs)
+		}
+	}
+	checked, errs, exit := run(t, "restore", "--check", "--incomplete", file)
+	if exit != 0 {
+		t.Errorf("a check with --incomplete: exit code %d, %s", exit, errs)
+	}
 	for name, output := range map[string]string{"dump": out, "restore --check": checked} {
 		if !strings.Contains(output, "200 keys") ||
 			strings.Count(output,

@@ -58,13 +58,15 @@ func withoutEmptyTail(body any) []byte {
 	b, v := wire.AppendValue(nil, body), reflect.ValueOf(body).Elem()
 	for last := v.NumField() - 1; last >= 0; last-- {
 		switch name, f := v.Type().Field(last).Name, v.Field(last); {
-		case slices.Contains([]string{"Credential", "Ownership", "Purpose", "Turn", "Unfinished", "Granted", "Blocked", "Bytes", "Asks", "Saves", "Small", "Tentative", "Last"}, name) && f.IsZero(),
+		case slices.Contains([]string{"Credential", "Ownership", "Purpose", "Turn", "Unfinished", "Granted", "Blocked", "Bytes", "Asks", "Saves", "Small", "Tentative", "Last", "Restore"}, name) && f.IsZero(),
 			name == "Cache" && f.Kind() == reflect.Uint8 && f.IsZero(),
 			name == "Awaited" && f.IsZero() && v.Type().Name() == "Prepare",
 			(name == "Stable" || name == "Written" || name == "Announced") && f.Len() == 0:
 			b = b[:len(b)-1]
 		case slices.Contains([]string{"Undecidable", "Bind", "Stranded", "Awaits", "Capped"}, name) && f.IsZero():
 			b = b[:len(b)-1]
+		case name == "Gate" && f.IsZero():
+			b = b[:len(b)-len(wire.AppendValue(nil, f.Addr().Interface()))]
 		case (name == "Withdrawal" || name == "Withdraw") && f.IsZero():
 			b = b[:len(b)-len(wire.AppendBytes(nil, make([]byte, f.Len())))]
 		case (name == "Parts" || name == "Reconfigure" || name == "Denial" || name == "Terms" || name == "Hot" || name == "Cache" && f.Kind() == reflect.Slice) && f.Len() == 0:

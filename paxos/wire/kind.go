@@ -136,6 +136,9 @@ const (
 	// sends it only to a leader that has offered that. Package internal/paxos/readcache has the
 	// layout.
 	KindCachedRead Kind = 83
+	// KindSetGate is the command that closes a shard for a restore, or opens it. Package
+	// internal/txn/gate defines its body.
+	KindSetGate Kind = 84
 )
 
 // Messages from replicas to clients.
@@ -169,6 +172,7 @@ const (
 	KindConfirmed      Kind = 112
 	// KindCachedReply is the kernel's answer to a KindCachedRead.
 	KindCachedReply Kind = 113
+	KindGateReply   Kind = 114
 )
 
 // Messages that package transport handles itself. Their numbers are the last eight of each 32, see
@@ -222,6 +226,7 @@ var kindNames = [256]string{
 	KindStatus: "Status", KindStatusReply: "StatusReply", KindWatch: "Watch", KindWatchReply: "WatchReply",
 	KindLogin: "Login", KindLoginReply: "LoginReply", KindUnreadable: "Unreadable",
 	KindSetUser: "SetUser", KindUsers: "Users", KindUsersReply: "UsersReply",
+	KindSetGate: "SetGate", KindGateReply: "GateReply",
 	KindFragment: "Fragment", KindFragmentAck: "FragmentAck", KindHello: "Hello", KindWelcome: "Welcome",
 	KindPiece: "Piece", KindPathProbe: "PathProbe", KindPathReply: "PathReply",
 	KindConnect: "Connect", KindInvitation: "Invitation", KindClientHello: "ClientHello", KindClientWelcome: "ClientWelcome",

@@ -76,6 +76,9 @@ const (
 	// CauseReclaiming: after a loss of data, the shard asks the other shards which hash slots it
 	// owns.
 	CauseReclaiming Cause = "reclaiming"
+	// CauseRestoring: a restore has closed the shard to other clients. The node stays ready, so
+	// that the restore can reach it.
+	CauseRestoring Cause = "restoring"
 	// CauseFewShards: one core limits the shard's requests or its start, and the node has more.
 	CauseFewShards Cause = "few_shards"
 	// CauseSlowCopy: a node that copies the shard is too slow for the shard's writes.

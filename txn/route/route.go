@@ -328,7 +328,7 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 			r.waitsAgain = r.Cause.isLock()
 			s.delay(now, r, s.backoff(0))
 		}
-	case txn.ReasonWrongShard, txn.ReasonTooLarge, txn.ReasonMalformed, txn.ReasonTooOld, txn.ReasonClock, txn.ReasonOutOfMemory, txn.ReasonDenied:
+	case txn.ReasonWrongShard, txn.ReasonTooLarge, txn.ReasonMalformed, txn.ReasonTooOld, txn.ReasonClock, txn.ReasonOutOfMemory, txn.ReasonDenied, txn.ReasonRestoring:
 		r.Group.heard(now, by)
 		return false
 	case txn.ReasonQueued, txn.ReasonLocked, txn.ReasonStranded:

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/gate"
 	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/internal/txn/turn"
@@ -25,6 +26,7 @@ const (
 	Outcome
 	Watch // a round of a watch
 	Users
+	Gate
 	NextLayout // it waits for another layout
 	Turn
 	verdict // see [Conn.Confirmed]
@@ -43,6 +45,7 @@ type Call struct {
 	Turn    *turn.Request      // of Turn, or the one in which a Commit or a Moment is made
 	Round   []watch.Request    // of Watch
 	Users   *UsersCall         // of Users
+	Gate    *GateCall          // of Gate
 	Groups  []wire.GroupID     // of Moment
 	ID      txn.ID             // of Outcome
 	// InTurn means that the caller of a Turn has one already, so others may wait for it.
@@ -103,6 +106,14 @@ type UsersCall struct {
 	Page  rights.UsersRequest
 	Reply rights.UsersReply
 	Set   []rights.Encoded
+}
+
+// GateCall has the arguments and results of [coordinator.Coordinator.SetGate].
+type GateCall struct {
+	Group         wire.GroupID
+	Restore       uint64
+	Closed        bool
+	Wanted, After gate.Gate
 }
 
 // Key returns a copy of a key in the memory of the call. text may move when it grows. The keys

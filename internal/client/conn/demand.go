@@ -141,6 +141,8 @@ func (k *Call) findShards(l *slots.Layout) (bytes int) {
 		}
 	case Users:
 		k.addShard(k.Users.Group)
+	case Gate:
+		k.addShard(k.Gate.Group)
 	}
 	return bytes
 }

@@ -30,6 +30,7 @@ var ErrUnfounded = errors.New("the cluster is new and does not serve yet: start 
 // Cluster has the further calls of a client.
 type Cluster interface {
 	Users
+	Gates
 	Dependents
 	// Env returns the process in which the client runs.
 	Env() env.Env

@@ -58,9 +58,11 @@ const (
 	HotKeys wire.Level = 16
 	// Withdraw lets a client withdraw a vote until transaction recovery has made it binding.
 	Withdraw wire.Level = 17
+	// Gate lets a restore close a shard to other clients.
+	Gate wire.Level = 18
 
 	// Newest is the newest level that this version of the program knows.
-	Newest = Withdraw
+	Newest = Gate
 	// LastRelease is the newest level of the last release. The simulator upgrades from it.
 	LastRelease = HotKeys
 )

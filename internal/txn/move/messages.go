@@ -32,6 +32,7 @@ import (
 
 	"github.com/anodekv/anode/internal/paxos/coder"
 	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/gate"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -86,6 +87,8 @@ type Load struct {
 	// Watched: clients watch the source, so the target needs its full history.
 	Watched bool
 	Keys    []Key
+	// Gate is that of the source. The target takes it with the slots.
+	Gate gate.Gate
 }
 
 // Check returns why a shard can never load the batch, or nil.
@@ -190,7 +193,7 @@ var (
 )
 
 func (m *Load) fields(c coder.Coder) []byte {
-	c.Struct(12)
+	optional := c.StructWithOptional(12, m.Gate != gate.Gate{})
 	coder.Uint(&c, &m.Source)
 	coder.Uint(&c, &m.Target)
 	coder.Uint(&c, &m.Move)
@@ -203,6 +206,9 @@ func (m *Load) fields(c coder.Coder) []byte {
 	c.Bool(&m.Cancelled)
 	c.Bool(&m.Watched)
 	coder.List(&c, &m.Keys, (*Key).fields)
+	if optional > 0 {
+		c.Nested(m.Gate.Fields)
+	}
 	return c.End()
 }
 

@@ -208,7 +208,7 @@ func (s *source) load(out *move.Outgoing) move.Load {
 	state := s.State
 	return move.Load{
 		Source: state.Group(), Target: out.Target, Move: out.Number, Attempt: out.Attempt, Number: s.attempt.batches, Slots: out.Slots,
-		Released: out.Released, Time: cmp.Or(out.Time, state.Clock()), Watched: state.History().Watched(),
+		Released: out.Released, Time: cmp.Or(out.Time, state.Clock()), Watched: state.History().Watched(), Gate: state.Gate(),
 	}
 }
 

@@ -54,6 +54,7 @@ func (s *diagnosis) problems() []admin.Problem {
 			"then stop the node, move its data directory away, and start it with an empty one: it copies its data from them")}
 	}
 	out := []admin.Problem{s.ofClock(), s.unlessUnused(s.ofShard()), s.ofJournal(), s.ofMemory(), s.ofSlowCopy(), s.ofChange(), s.ofSlots(), s.ofShardCount()}
+	out = append(out, s.ofRestore())
 	if newer := s.Presence.Superseded; newer != 0 {
 		out = append(out, s.problem(admin.CauseOldData, admin.Failure, "the data directory is an old copy, or another process runs or has run as this node: the other members "+
 			"know start %d of this replica, this is start %d, and they ignore it; stop the node, empty its data directory, and start "+

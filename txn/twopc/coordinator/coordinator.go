@@ -131,6 +131,8 @@ type Coordinator struct {
 	hot      hotKeys
 	ways     ways
 	ticks    ticks
+	// restore is the number of the restore that this client carries out, or 0. See SetGate.
+	restore uint64
 
 	outcomes outcomes
 	stats    Stats

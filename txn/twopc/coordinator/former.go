@@ -26,7 +26,7 @@ func (c *Coordinator) askFormerOwners(now wire.Time, rd *read, part *keyPart, q 
 		return false
 	}
 	for i, key := range part.keys {
-		body := txn.ScanRequest{Start: key, End: txn.NextKey(key), Time: q.Time, TimeOfDay: q.TimeOfDay}
+		body := txn.ScanRequest{Start: key, End: txn.NextKey(key), Time: q.Time, TimeOfDay: q.TimeOfDay, Restore: c.restore}
 		for _, g := range groups {
 			req := c.addRequest(rd, wire.KindScan, g)
 			body.Nonce, body.Ownership = req.nonce, req.version

@@ -89,7 +89,7 @@ func (c *Coordinator) removed(g wire.GroupID) bool { return c.layout.Fact(g).Rem
 // overtaken reports whether the layout makes a request useless. A watch stays with its version
 // until it is refused, because it needs all changes up to the move.
 func (c *Coordinator) overtaken(req *request) bool {
-	versioned := req.Kind != wire.KindWatch && req.Kind != wire.KindUsers && req.Kind != wire.KindSetUser
+	versioned := req.Kind != wire.KindWatch && req.Kind != wire.KindUsers && req.Kind != wire.KindSetUser && req.Kind != wire.KindSetGate
 	return c.removed(req.Group.ID) || versioned && req.version != c.layout.Version(req.Group.ID)
 }
 

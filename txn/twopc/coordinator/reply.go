@@ -20,6 +20,8 @@ func (c *Coordinator) Step(now wire.Time, from Target, kind wire.Kind, body []by
 		c.onChanges(now, from, body)
 	case wire.KindUsersReply:
 		c.onUsers(now, from, body)
+	case wire.KindGateReply:
+		c.onGate(now, from, body)
 	case wire.KindValidateReply:
 		c.onValidated(now, from, body)
 	case wire.KindSessionReply:

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/txn/client/times"
+	"github.com/anodekv/anode/internal/txn/gate"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -27,6 +28,7 @@ type request struct {
 	read        *read
 	slots       []int              // indices in the read's values, for each key of this request
 	users       *rights.UsersReply // where the answer to a request for user records goes
+	gate        *gate.Gate         // where that to a change of the gate goes
 	part        *turn.Part         // where that to a request for a turn goes
 	lookup      *lookup
 	participant *participant
@@ -120,7 +122,7 @@ func (c *Coordinator) refusedRequest(from Target, r *txn.Refusal) *request {
 	switch r.Kind {
 	case wire.KindRead, wire.KindValidate, wire.KindScan, wire.KindWatch, wire.KindUsers:
 		return c.requests[r.Nonce]
-	case wire.KindSetUser:
+	case wire.KindSetUser, wire.KindSetGate:
 		return c.requests[r.ID.Seq]
 	case wire.KindOpenSession:
 		if g := c.groups[from.Group]; g != nil && r.ID.Seq == g.first {

@@ -38,7 +38,7 @@ func (c *Coordinator) Scan(now wire.Time, token uint64, pages []Page) {
 		}
 		body := pages[i].ScanRequest
 		body.Nonce, body.Ownership, body.Asks = req.nonce, req.version, false
-		body.Small = c.cfg.countsAsSmall(token)
+		body.Small, body.Restore = c.cfg.countsAsSmall(token), c.restore
 		if body.Time != 0 || body.Copy {
 			rd.span = short.Span{}
 		} else {

@@ -84,7 +84,7 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 		if body.ForUpdate = true; c.group(p.Group).level < feature.Turns {
 			body.Stable, body.Written = p.Stable.Coarsen(turn.FewSpans), p.Written.Coarsen(turn.FewSpans)
 		}
-		body.Keys = r.Reads
+		body.Keys, body.Restore = r.Reads, c.restore
 		for slot := range r.Reads {
 			req.slots = append(req.slots, slot)
 		}

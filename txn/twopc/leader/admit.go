@@ -124,6 +124,10 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		l.refuse(from, r, bad)
 		return false
 	}
+	if bad := checkGate(l.state, from, command); bad != nil {
+		l.refuse(from, r, bad)
+		return false
+	}
 	if why := l.overloaded(now, from, command, len(r.bytes)); why != "" && r.kind != wire.KindSetUser { // no load may delay a revocation
 		l.refuse(from, r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: why})
 		return false

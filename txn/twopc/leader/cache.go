@@ -3,6 +3,7 @@ package leader
 import (
 	"github.com/anodekv/anode/internal/paxos/readcache"
 	"github.com/anodekv/anode/internal/txn/cached"
+	"github.com/anodekv/anode/internal/txn/gate"
 	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -29,6 +30,7 @@ type cacheBasis struct {
 	// ownership is the version of the slots. reclaiming means that the shard doubts them.
 	ownership  wire.Op
 	reclaiming bool
+	gate       gate.Gate
 	// The users of the shard and of the node, by their digests.
 	shardUsers, nodeUsers uint64
 	shift                 txn.Timestamp // of the expiries
@@ -50,7 +52,7 @@ func (c *readCache) end() {
 func (c *readCache) presentBasis() cacheBasis {
 	l := c.l
 	return cacheBasis{
-		members: l.short.members, ownership: l.state.Ownership().Version, reclaiming: l.mover.Reclaiming(),
+		members: l.short.members, ownership: l.state.Ownership().Version, reclaiming: l.mover.Reclaiming(), gate: l.state.Gate(),
 		shardUsers: l.state.Users().Digest(), nodeUsers: l.users.ofNode().Digest(), shift: l.state.Store().Shift(),
 	}
 }
@@ -140,6 +142,8 @@ func (c *readCache) mayAdd(r *read, v *txn.Value) bool {
 	case !v.Found: // its answer ages without a write, and a validation would then fail for ever
 		return false
 	case l.order.Promised(r.keys, nil) != 0: // by a command that came after the read
+		return false
+	case l.state.Gate().Closed(): // other clients can have the credential of the restore
 		return false
 	case l.shard.Unsure.Has(v.At.Op):
 		return false

@@ -3,6 +3,7 @@
 package leader
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,7 +11,7 @@ import (
 )
 
 func TestMutantsOfTheReadCache(t *testing.T) {
-	for _, s := range cacheScenarios {
+	for _, s := range slices.Concat(cacheScenarios, gateScenarios) {
 		for name := range strings.FieldsSeq(s.mutants) {
 			mutant.Catch(t, name, "a scenario of txn/twopc/leader", func() string { return playCache(s.play) })
 		}

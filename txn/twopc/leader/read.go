@@ -41,7 +41,8 @@ type read struct {
 	small       bool // see [txn.ReadRequest]
 	probe       bool // see turn.Probe
 	// cache is [txn.ReadRequest].Cache for a plain read of one key, and otherwise 0.
-	cache uint8
+	cache   uint8
+	restore uint64 // see [txn.ReadRequest]
 }
 
 // readID is equal for the copies of one read.
@@ -102,6 +103,7 @@ func (l *Leader) read(now wire.Time, from wire.Caller, body []byte) {
 		l.refuseRead(r, participant.Malformed("%v", err))
 		return
 	}
+	r.restore = m.Restore
 	if r.ownership = m.Ownership; m.Purpose != 0 {
 		l.readWithPurpose(r, m)
 		return
@@ -128,6 +130,7 @@ func (l *Leader) validate(now wire.Time, from wire.Caller, body []byte) {
 	err := txn.ValidateRequestBody.Decode(body, &m)
 	r := l.newRead(now, wire.KindValidate, from, m.Nonce)
 	r.work, r.ownership, r.asks = &m.Work, m.Ownership, m.Asks
+	r.restore = m.Restore
 	if err != nil {
 		l.refuseRead(r, participant.Malformed("%v", err))
 		return
@@ -190,6 +193,7 @@ func (l *Leader) answerOrWait(r *read, w *waiter) {
 	switch {
 	case l.refuseForbidden(r):
 	case l.refuseMisdirected(r):
+	case l.refuseAtGate(r):
 	case r.watch != nil:
 		l.admitWatch(r.watch)
 	case r.users != nil:

@@ -33,6 +33,8 @@ func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 		l.replyRefusal(to.Caller, txn.Refusal{Kind: r.kind, ID: id, Reason: txn.ReasonDenied, Detail: result.Denial})
 	case result.Status == 0:
 		l.replyRefusal(to.Caller, txn.Refusal{Kind: r.kind, ID: id, Reason: txn.ReasonUnproven, Detail: result.Objection})
+	case r.kind == wire.KindSetGate:
+		l.replyGate(to.Caller, id.Seq)
 	default:
 		m := &l.pool.txnReply
 		*m = txn.TxnReply{

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/gate"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/tapir"
@@ -128,6 +130,10 @@ func rightsRows() []rightsRow {
 		only("reserved", wire.KindWatch, outside, func(o *guarded) any { return reserved(o, "\x00") }),
 		only("all", wire.KindUsers, admins, func(o *guarded) any { return &rights.UsersRequest{Nonce: o.next()} }),
 		[]rightsRow{{"new", wire.KindSetUser, admins, func(o *guarded, as wire.CredentialID) any { return o.setUser(as, writer(stranger, 1, "x")) }}},
+		[]rightsRow{{"all", wire.KindSetGate, outside, func(o *guarded, as wire.CredentialID) any {
+			o.raiseTo(feature.Gate)
+			return &gate.Set{Nonce: o.next(), Credential: as}
+		}}},
 		only("as default", wire.KindSetUser, inside[:1], func(o *guarded) any { return o.setUser(root, writer(stranger, 1, "x")) }),
 		transactionRows(wire.KindSubmit, func(o *guarded, as wire.CredentialID, w txn.Work) any { return o.submitOf(as, w) }),
 		transactionRows(wire.KindPrepare, func(o *guarded, as wire.CredentialID, w txn.Work) any { return o.prepareOf(as, w) }),
@@ -177,7 +183,7 @@ func (r *rightsRow) play(o *guarded, as wire.CredentialID, m any) string {
 
 // everyRequest sends each request of the table as each user, and again after its revocation.
 func everyRequest(t failer) {
-	success := []string{"ReadReply", "ValidateReply", "ScanReply", "WatchReply", "UsersReply", "SessionReply",
+	success := []string{"ReadReply", "ValidateReply", "ScanReply", "WatchReply", "UsersReply", "GateReply", "SessionReply",
 		committed, votedYes, txn.StatusAborted.String(), txn.StatusExpired.String()}
 	ending := []wire.Kind{wire.KindCommit, wire.KindAbort, wire.KindResolve, wire.KindEndSession}
 	for _, r := range rightsRows() {

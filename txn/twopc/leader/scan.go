@@ -26,7 +26,7 @@ func (l *Leader) scan(now wire.Time, from wire.Caller, body []byte) {
 	err := txn.ScanRequestBody.Decode(body, &m)
 	r := l.newRead(now, wire.KindScan, from, m.Nonce)
 	r.scan, r.time, r.ofDay, r.ownership, r.asks = &m, m.Time, m.TimeOfDay, m.Ownership, m.Asks
-	r.small = m.Small
+	r.small, r.restore = m.Small, m.Restore
 	if err != nil {
 		l.refuseRead(r, participant.Malformed("%v", err))
 		return

@@ -95,7 +95,7 @@ func TestTrafficIsCounted(t *testing.T) {
 
 // Every reason and every kind of request has a name and is counted.
 func TestTrafficKnowsAllThatIsAsked(t *testing.T) {
-	if last, next := txn.ReasonStranded, txn.ReasonStranded+1; last.String() == fmt.Sprintf("Reason(%d)", last) || next.String() != fmt.Sprintf("Reason(%d)", next) {
+	if last, next := txn.ReasonRestoring, txn.ReasonRestoring+1; last.String() == fmt.Sprintf("Reason(%d)", last) || next.String() != fmt.Sprintf("Reason(%d)", next) {
 		t.Errorf("%v is the last reason with a name, or is not", last)
 	}
 	// Nodes answer the first four, and a Propose counts as what it carries.

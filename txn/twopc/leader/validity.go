@@ -59,7 +59,7 @@ func (v validity) checkRequest(wall txn.Timestamp, from sender, command particip
 		return participant.Malformed("no key expires before feature level %d", feature.Expiry)
 	}
 	if v.state.TooOldFor(command) {
-		return participant.Malformed("reserved keys, users or moves of slots need a higher feature level than the shard's, %d", v.state.Level())
+		return participant.Malformed("reserved keys, users, moves of slots or restores need a higher feature level than the shard's, %d", v.state.Level())
 	}
 	switch c := command.(type) {
 	case *participant.Submit:

@@ -43,6 +43,9 @@ func (l *Leader) answerWatch(w *watches.Watch) bool {
 	if r := asRead(w); l.refuseForbidden(&r) || l.refuseMisdirected(&r) {
 		return true
 	}
+	if r := asRead(w); l.refuseAtGate(&r) {
+		return true
+	}
 	if w.Answer != 0 && !l.answers.fits(w.From.Addr, w.Answer) {
 		if w.Late(l.now) {
 			l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonWaited, Detail: "earlier answers to this client are not delivered yet"})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/txn/gate"
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -51,6 +52,7 @@ var decoders = [256]decodeFunc{
 	wire.KindAbort:       decodeAbort,
 	wire.KindResolve:     plain(twopc.ResolveBody, func(c *Resolve) *twopc.Resolve { return &c.Message }),
 	wire.KindSetUser:     plain(rights.SetUserBody, func(c *setUser) *rights.SetUser { return &c.message }),
+	wire.KindSetGate:     plain(gate.SetBody, func(c *setGate) *gate.Set { return &c.message }),
 	// Only leaders propose these.
 	wire.KindSettle:  plain(twopc.SettleBody, func(c *Settle) *twopc.Settle { return &c.Message }),
 	wire.KindForget:  plain(twopc.ForgetBody, func(c *Forget) *twopc.Forget { return &c.Message }),

@@ -35,6 +35,9 @@ func (r *Reader) Foresee(t Transaction) (status txn.Status, key []byte, ok bool)
 	if r.Misdirected(t) {
 		return 0, nil, false
 	}
+	if r.ClosedTo(t) {
+		return 0, nil, false
+	}
 	if ok, key := occ.Holds(r.store, t.Work()); !ok {
 		return txn.StatusNo, key, true
 	}

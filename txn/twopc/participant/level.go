@@ -26,11 +26,15 @@ func (c *Level) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 // Level returns the feature level of the shard.
 func (r *Reader) Level() wire.Level { return r.level }
 
-// TooOldFor reports whether a command has reserved keys, user records or a credential before the
-// level allows them. Older versions cannot read such a command, so all members must skip it.
+// TooOldFor reports whether a command has reserved keys, user records, a credential or a gate
+// before the level allows them. Older versions cannot read such a command, so all members must skip
+// it.
 func (r *Reader) TooOldFor(c Command) bool {
 	if r.tooOldForSlots(c) {
 		return true
+	}
+	if _, isGate := c.(*setGate); isGate {
+		return r.level < feature.Gate
 	}
 	if r.level >= feature.Users {
 		return false

@@ -49,6 +49,7 @@ func (c *load) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 		o.Remember(move.Peer{Shard: m.Source, Taken: m.Released})
 		o.Gain(o.In.Slots, at.Op, m.Time)
 		o.In = move.Incoming{}
+		s.mergeGate(m.Gate)
 		s.slotsChanged()
 	}
 	return Result{Status: txn.StatusNone}

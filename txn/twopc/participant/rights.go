@@ -39,6 +39,8 @@ func CredentialOf(c Command) wire.CredentialID {
 		return c.Message.Credential
 	case *setUser:
 		return c.message.Credential
+	case *setGate:
+		return c.message.Credential
 	}
 	return 0
 }
@@ -103,6 +105,8 @@ func (r *Reader) Refuses(c Command) *txn.Refusal {
 		if r.level < feature.Users {
 			return Malformed("the shard has no users before feature level %d: finish the upgrade", feature.Users)
 		}
+	case *setGate:
+		why = c.denial(r)
 	case *OpenSession:
 		why = c.revocation(r)
 	case Transaction:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/paxos/coder"
+	"github.com/anodekv/anode/internal/txn/gate"
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -80,6 +81,7 @@ type snapshotHead struct {
 	Users      int
 	Ownership  *move.Ownership // nil below feature.Slots
 	Unproven   unproven
+	Gate       gate.Gate
 }
 
 func (r *Reader) snapshotHead() snapshotHead {
@@ -89,7 +91,7 @@ func (r *Reader) snapshotHead() snapshotHead {
 		Unreadable: r.unreadable, Alarms: r.alarms, Counts: r.counts,
 		Versions: r.store.Stats().Versions, Sessions: len(r.sessions), Records: r.records, Hash: r.Hash(), Level: r.level,
 		Recent: slices.Clip(r.recent.list), Endings: r.endings, XXH3From: r.store.XXH3From(), Steps: r.steps,
-		Users: r.users.Len(), Ownership: r.ownershipItem(), Unproven: r.unproven,
+		Users: r.users.Len(), Ownership: r.ownershipItem(), Unproven: r.unproven, Gate: r.gate,
 	}
 }
 

@@ -336,7 +336,7 @@ func TestEveryFieldOfTheStateIsInASnapshot(t *testing.T) {
 		of     reflect.Type
 		fields []string
 	}{
-		{reflect.TypeFor[Reader](), []string{"decoder", "group", "generation", "store", "history", "locks", "sessions", "sessionOrder", "quota", "deleteSessions", "records", "users", "own", "applied", "level", "clock", "proposed", "undated", "steps", "orphans", "recent", "endings", "unproven", "digest", "snapshots", "pool", "unreadable", "alarms", "counts", "results"}},
+		{reflect.TypeFor[Reader](), []string{"decoder", "group", "generation", "store", "history", "locks", "sessions", "sessionOrder", "quota", "deleteSessions", "records", "users", "own", "gate", "applied", "level", "clock", "proposed", "undated", "steps", "orphans", "recent", "endings", "unproven", "digest", "snapshots", "pool", "unreadable", "alarms", "counts", "results"}},
 		{reflect.TypeFor[session](), []string{"client", "credential", "first", "op", "lowWater", "stated", "unfinished", "lastUsed", "quotaKey", "records", "copied"}},
 		{reflect.TypeFor[record](), []string{"id", "hash", "status", "time", "key", "failure", "sums", "denial", "prepare", "members", "secrets", "frozen", "standing"}},
 	} {

@@ -96,6 +96,7 @@ func (g *Staging) addHead(body []byte) error {
 	s.recent, s.endings = newRecentCommits(h.Recent), h.Endings
 	s.steps = h.Steps
 	s.unproven = h.Unproven
+	s.gate = h.Gate
 	s.store.SetShift(h.Steps.Shift)
 	if g.discard == nil {
 		s.store.Reserve(h.Versions)
@@ -227,6 +228,9 @@ func (g *Staging) Undated() txn.Timestamp {
 
 // Shift is the shift of [Reader.Steady]. It is known when the head has arrived.
 func (g *Staging) Shift() txn.Timestamp { return g.head.Steps.Shift }
+
+// HasUsers reports whether the snapshot has user records. It is known when the head has arrived.
+func (g *Staging) HasUsers() bool { return g.head.Users > 0 }
 
 // Endings come from the state, see [Reader.Endings].
 func (g *Staging) Endings() []Ending { return g.head.Endings }

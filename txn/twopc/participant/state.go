@@ -7,6 +7,7 @@ import (
 
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/gate"
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/internal/txn/times"
@@ -55,6 +56,7 @@ type Reader struct {
 	records        int // in all sessions
 	users          rights.Table
 	own            ownership
+	gate           gate.Gate
 
 	applied wire.Op
 	level   wire.Level // see package feature
@@ -248,5 +250,5 @@ func (r *Reader) Hash() uint64 {
 	binary.LittleEndian.PutUint64(b[24:], uint64(r.applied))
 	binary.LittleEndian.PutUint64(b[32:], uint64(r.undated))
 	binary.LittleEndian.PutUint64(b[40:], uint64(r.level))
-	return xxhash.Sum64(b[:]) + r.steps.digest() + r.ownershipDigest() + r.unproven.digest()
+	return xxhash.Sum64(b[:]) + r.steps.digest() + r.ownershipDigest() + r.unproven.digest() + r.gate.Digest()
 }

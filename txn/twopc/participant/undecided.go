@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -23,28 +24,40 @@ type Undecided struct {
 // ReadUndecided reads the stream of a snapshot. It skips the keys, so it needs no memory for them,
 // and does not verify the hash of the state.
 func ReadUndecided(snapshot io.Reader) (Undecided, error) {
-	r := undecidedReader{in: bufio.NewReaderSize(snapshot, 1<<20)}
+	r, err := skim(snapshot)
+	return r.found, err
+}
+
+// ReadUsers is like [ReadUndecided], and returns the user records.
+func ReadUsers(snapshot io.Reader) ([]rights.Record, error) {
+	r, err := skim(snapshot)
+	return r.users, err
+}
+
+func skim(snapshot io.Reader) (skimmer, error) {
+	r := skimmer{in: bufio.NewReaderSize(snapshot, 1<<20)}
 	for {
 		length, err := binary.ReadUvarint(r.in)
 		if errors.Is(err, io.EOF) {
-			return r.found, nil
+			return r, nil
 		}
 		if err == nil {
 			err = r.readItem(length)
 		}
 		if err != nil {
-			return Undecided{}, fmt.Errorf("%w: %w", ErrSnapshot, err)
+			return skimmer{}, fmt.Errorf("%w: %w", ErrSnapshot, err)
 		}
 	}
 }
 
-type undecidedReader struct {
+type skimmer struct {
 	in     *bufio.Reader
 	client txn.ClientID // of the last session
 	found  Undecided
+	users  []rights.Record
 }
 
-func (r *undecidedReader) readItem(length uint64) error {
+func (r *skimmer) readItem(length uint64) error {
 	if length == 0 || length > maxItem {
 		return fmt.Errorf("an item of %d bytes", length)
 	}
@@ -64,13 +77,15 @@ func (r *undecidedReader) readItem(length uint64) error {
 		r.client = session.Client
 	case itemRecord:
 		err = r.readRecord(size)
+	case itemUser:
+		err = r.readUser(size)
 	default:
 		_, err = r.in.Discard(size)
 	}
 	return err
 }
 
-func (r *undecidedReader) readRecord(size int) error {
+func (r *skimmer) readRecord(size int) error {
 	var item snapshotRecord
 	if err := r.decode(size, &item); err != nil {
 		return err
@@ -85,7 +100,17 @@ func (r *undecidedReader) readRecord(size int) error {
 	return nil
 }
 
-func (r *undecidedReader) decode(size int, item any) error {
+func (r *skimmer) readUser(size int) error {
+	body := make([]byte, size)
+	if _, err := io.ReadFull(r.in, body); err != nil {
+		return err
+	}
+	user, err := rights.Decode(body)
+	r.users = append(r.users, user)
+	return err
+}
+
+func (r *skimmer) decode(size int, item any) error {
 	body := make([]byte, size)
 	if _, err := io.ReadFull(r.in, body); err != nil {
 		return err

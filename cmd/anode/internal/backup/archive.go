@@ -33,6 +33,9 @@ type Archive struct {
 	replicas [][]*replica
 	// Damaged says what cannot be read. Other replicas may have it.
 	Damaged []error
+	// Restoring means that the last dump shows a time at which a restore into the cluster had not
+	// ended.
+	Restoring bool
 	// cutOff has the results of [replica.cutOff], by directory.
 	cutOff map[string]error
 	// unread says why journals are not among the replicas, by directory.

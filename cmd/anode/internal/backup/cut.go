@@ -29,8 +29,9 @@ type part struct {
 	gap       error
 	undecided txn.Timestamp
 	// late are the writes that belong to the time and are not in the file.
-	late  []txn.Write
-	users rights.Table
+	late      []txn.Write
+	users     rights.Table
+	restoring bool // see [replay]
 }
 
 // cut is the state of all shards at a time. It is complete if no slots are orphans.
@@ -93,6 +94,16 @@ func (c *cut) undecided() (first txn.Timestamp) {
 		}
 	}
 	return first
+}
+
+// restoring reports whether a restore had closed a shard whose keys count.
+func (c *cut) restoring() bool {
+	for i, p := range c.parts {
+		if p.restoring && len(c.shares[i]) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func (p part) unsure() bool { return p.claim != nil && p.claim.unsure }

@@ -11,14 +11,14 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
-	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// Dump writes a dump of the cluster at a time, with its users. The zero time stands for the end of
-// the backup. Meanwhile $TMPDIR needs room for the data. out may be nil, see [dump.Write].
+// Dump writes a dump of the cluster at a time, with its users and all revocations. The zero time
+// stands for the end of the backup. Meanwhile $TMPDIR needs room for the data. out may be nil, see
+// [dump.Write].
 func (a *Archive) Dump(at time.Time, out, progress io.Writer) (dump.Summary, error) {
 	for {
 		s, err := a.tryDump(at, out, progress)
@@ -62,6 +62,7 @@ func (a *Archive) tryDump(at time.Time, out, progress io.Writer) (s dump.Summary
 		case err != nil:
 			return s, err
 		case len(c.orphans) == 0:
+			a.Restoring = c.restoring()
 			return dump.Write(out, a.headOf(c, cmp.Or(at, timeOf(t))), func(w *dump.Writer) error { return c.merge(parts, w) })
 		case dropWrongIndexes(slices.Concat(a.replicas...)):
 			return s, errWrongIndex
@@ -140,7 +141,7 @@ func (a *Archive) extents() (notes []error) {
 
 func (a *Archive) headOf(c *cut, at time.Time) dump.Head {
 	h := dump.Head{Cluster: a.info.Cluster, Time: at.UnixNano()}
-	var users rights.Table
+	users := a.revokedAfter(c.at)
 	for i, p := range c.parts {
 		users = users.Union(p.users)
 		if len(c.shares[i]) > 0 {

@@ -44,6 +44,8 @@ type replay struct {
 	// claim and users are those of the time, once it is reached.
 	claim claim
 	users rights.Table
+	// restoring means that a restore had closed the shard at the time.
+	restoring bool
 }
 
 func (r *replay) done() bool {
@@ -65,6 +67,7 @@ func (r *replay) Apply(op wire.Op, body []byte) {
 		return
 	}
 	before, users := claimOf(r.id, r.State()), r.State().Users()
+	restoring := r.State().Gate().Closed()
 	r.Saved.Apply(op, body)
 	switch passed := r.State().Clock() > r.at; {
 	case r.reached:
@@ -75,7 +78,7 @@ func (r *replay) Apply(op wire.Op, body []byte) {
 	case passed:
 		r.reach()
 		r.claim = before.until(r.at, r.claim)
-		r.users = users
+		r.users, r.restoring = users, restoring
 	}
 	r.begun = true
 }
@@ -83,7 +86,7 @@ func (r *replay) Apply(op wire.Op, body []byte) {
 // reach is called when the state contains everything that belongs to the time.
 func (r *replay) reach() {
 	r.reached, r.waiting, r.claim = true, map[txn.ID]txn.Timestamp{}, claimOf(r.id, r.State())
-	r.users = r.State().Users()
+	r.users, r.restoring = r.State().Users(), r.State().Gate().Closed()
 	for _, id := range r.State().PreparedIn(slots.All()) { // the outcome of an empty one changes nothing
 		if vote, _ := r.State().Find(id); vote.Time <= r.at {
 			r.waiting[id] = vote.Time
@@ -159,7 +162,7 @@ func (a *Archive) replayShard(id topology.ID, at txn.Timestamp, then shifts, kee
 			case r.err != nil:
 				return part{}, r.err
 			case r.reached && first == 0:
-				return part{claim: new(r.claim), late: r.late, users: r.users}, nil
+				return part{claim: new(r.claim), late: r.late, users: r.users, restoring: r.restoring}, nil
 			case r.reached:
 				undecided = max(undecided, first)
 			case r.State().Clock() == 0: // the checkpoint is damaged, and the one before leads to the same state

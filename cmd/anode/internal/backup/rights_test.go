@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/cmd/anode/internal/dump"
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/txn/gate"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -59,4 +61,57 @@ func TestReplayDeniesWhatTheShardHasDenied(t *testing.T) {
 			t.Errorf("with a checkpoint %v: %v, want %v", checkpoint, got, want)
 		}
 	}
+}
+
+// The revocation has reached only one shard. It is in the log, or also in the last checkpoint.
+func TestAllRevocationsOfABackupApply(t *testing.T) {
+	for _, checkpoint := range []bool{false, true} {
+		w, into := newWorld(t, 3, 2), t.TempDir()
+		store := func(m *member, user rights.Record) {
+			m.add(wire.KindSetUser, rights.SetUserBody.Append(nil, &rights.SetUser{Records: []rights.Encoded{user.Encoded()}}), func(participant.Result) {})
+			w.settle()
+		}
+		store(w.shards[0], rights.Record{ID: 5, Name: "leaked"})
+		store(w.shards[0], rights.Record{ID: 6, Name: "kept"})
+		at := timeOf(w.now + 10_000)
+		w.now += 1e9
+		store(w.shards[1], rights.Record{ID: 5, Name: "leaked", Revoked: true})
+		if w.backUp(into); checkpoint {
+			w.checkpoint(w.shards[1])
+		}
+		w.settle()
+
+		s, _ := dumpOfBackup(w, into, at)
+		if len(s.Users) != 2 || !s.Users[0].Record().Revoked || s.Users[1].Record().Revoked {
+			t.Errorf("with a checkpoint %v: %+v", checkpoint, s.Users)
+		}
+	}
+}
+
+func TestABackupKnowsThatARestoreHadNotEnded(t *testing.T) {
+	w := newWorld(t, 3, 2)
+	for _, g := range []gate.Gate{{Restore: 1, Client: 7}, {Restore: 1}} {
+		w.shards[1].add(wire.KindSetGate, gate.SetBody.Append(nil, &gate.Set{Gate: g}), func(participant.Result) {})
+		w.settle()
+		at := timeOf(w.now + 10_000)
+		w.now += 1e9
+		w.settle()
+		if _, a := dumpOfBackup(w, t.TempDir(), at); a.Restoring != g.Closed() {
+			t.Errorf("at the gate %+v: restoring is %v", g, a.Restoring)
+		}
+	}
+}
+
+func dumpOfBackup(w *world, into string, at time.Time) (dump.Summary, *Archive) {
+	w.t.Helper()
+	w.backUp(into)
+	a, err := Open(into)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	s, err := dumpTo(a, at, w.dumpPath())
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return s, a
 }

@@ -27,8 +27,9 @@ type start struct {
 	clock      txn.Timestamp
 	generation wire.Generation
 	// clocks and holding are those of the checkpoint.
-	clocks  clocks
-	holding holding
+	clocks   clocks
+	holding  holding
+	hasUsers bool
 	// rolledBack is the time from which on a rollback after the checkpoint removes all, or 0.
 	rolledBack txn.Timestamp
 }
@@ -93,6 +94,7 @@ func (r *replica) startAt(checkpoint uint64) (*start, error) {
 		generation: head.Op().Generation(),
 		clocks:     clocks{head.Clock(), head.Shift(), head.Undated()},
 		holding:    holdingOf(r.Owner.Group, head),
+		hasUsers:   head.HasUsers(),
 	}
 	if usable, err := r.addLosses(s, head.Endings()); !usable {
 		return nil, err

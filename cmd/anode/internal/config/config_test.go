@@ -184,7 +184,7 @@ func TestMistakes(t *testing.T) {
 		"part of a part":      {set("clock-drift", "0.5ppm"), "'clock-drift' is 0.5ppm: write whole parts"},
 		"drift from anywhere": {set("clock-drift", "NaN%"), "'clock-drift' is NaN%"},
 		"short timeout":       {set("transaction-timeout", "1ms"), "transaction-timeout is 1ms: must be between 10ms and 1m0s"},
-		"a later level":       {set("feature-level", "99"), "feature-level is 99: must be between 0 and 17"},
+		"a later level":       {set("feature-level", "99"), "feature-level is 99: must be between 0 and 18"},
 		"short session":       {set("session-timeout", "1s"), "session-timeout is 1s: must be between 1m0s and 24h0m0s"},
 		"no window":           {set("window", "0"), "window is 0: must be between 1 and 4096"},
 		"small batch":         {set("batch-bytes", "10"), "batch-bytes is 10: must be between 256 and 65443"},

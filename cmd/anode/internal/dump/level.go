@@ -1,23 +1,19 @@
 package dump
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 
-	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
 
 // checkLevel refuses data that the older nodes or Redis servers of a cluster would not understand.
-func (r *Restore) checkLevel(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
-	defer cancel()
-	level, err := link.Client(r.DB).Level(ctx)
-	if err != nil || level >= feature.Sums {
-		return err
+func (r *Restore) checkLevel(level wire.Level) error {
+	if level >= feature.Sums {
+		return nil
 	}
 	in, err := NewReader(r.File.fromStart())
 	for err == nil {

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -177,9 +178,9 @@ func TestARestoreFollowsMoves(t *testing.T) {
 	}
 
 	// Two shards come while the file is read.
-	selected, err := restore(nil).check(ctx)
+	_, err = restore(nil).check(ctx)
 	c.must(err)
-	w := &restorer{Restore: restore(nil), selected: selected, workers: new(errgroup.Group)}
+	w := &restorer{Restore: restore(nil), selected: slots.All(), workers: new(errgroup.Group)}
 	w.workers.SetLimit(1)
 	in := io.TeeReader(bytes.NewReader(data), &midway{do: func() error { return c.Rebalance(ctx, 3) }})
 	c.must(errors.Join(w.read(ctx, in), w.workers.Wait()))

@@ -9,12 +9,14 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -48,7 +50,12 @@ type Restore struct {
 	Progress io.Writer
 	// Flags are further ones for the command that continues the restore, each followed by a space.
 	Flags string
+	// Finish, if set, is called when all keys are written, before the shards open.
+	Finish func() error
+	// Warn, if set, is told that the shards cannot be closed.
+	Warn func(text string)
 
+	wrote  atomic.Bool // a transaction with writes may have been sent
 	mu     sync.Mutex
 	counts Counts
 }
@@ -65,14 +72,84 @@ type Counts struct {
 
 func (c *Counts) total() uint64 { return c.Written + c.Same + c.Left + c.Expired }
 
-// Run restores the dump.
-func (r *Restore) Run(ctx context.Context) (Counts, error) {
-	selected, err := r.check(ctx)
-	if err != nil {
-		return Counts{}, err
+// Run restores the dump. Unless it restores one shard, all shards are closed to other clients from
+// before the first write until it has succeeded.
+func (r *Restore) Run(ctx context.Context) (_ Counts, err error) {
+	if r.Shard != nil {
+		err = r.oneShard(ctx)
+	} else {
+		err = r.whole(ctx)
 	}
+	return r.counts, err
+}
+
+func (r *Restore) oneShard(ctx context.Context) error {
+	if err := r.awaitOwners(ctx); err != nil {
+		return err
+	}
+	selected, err := r.slotsOf(*r.Shard)
+	if err != nil {
+		return err
+	}
+	if err := r.write(ctx, selected); err != nil {
+		return r.interrupted(ctx, err, false)
+	}
+	return nil
+}
+
+func (r *Restore) whole(ctx context.Context) error {
+	gates, err := r.check(ctx)
+	if err != nil {
+		return err
+	}
+	if err := gates.close(ctx); err != nil {
+		return r.interrupted(ctx, err, true)
+	}
+	if !r.Resume { // a client may have written since the check
+		err = checkNoKeys(ctx, r.DB, r.Timeout)
+	}
+	if err == nil {
+		err = r.write(ctx, slots.All())
+	}
+	// A restore that was aimed at a cluster in use must not leave it closed.
+	_, conflicts := errors.AsType[conflictError](err)
+	switch {
+	case errors.Is(err, errNotEmpty):
+		return errors.Join(err, gates.open(ctx))
+	case conflicts && !gates.wasClosed && !r.wrote.Load():
+		return errors.Join(r.interrupted(ctx, err, false), gates.open(ctx))
+	case err == nil:
+		err = gates.open(ctx)
+	}
+	if err != nil {
+		return r.interrupted(ctx, err, gates.exist())
+	}
+	return nil
+}
+
+// check refuses a whole restore that would mix two sets of data.
+func (r *Restore) check(ctx context.Context) (*gates, error) {
+	gates, err := readGates(ctx, r.DB, r.Timeout)
+	if err == nil {
+		err = r.checkLevel(gates.level)
+	}
+	if err == nil && !r.Resume && gates.wasClosed {
+		err = errUnfinished
+	}
+	if err == nil && !r.Resume {
+		err = CheckEmpty(ctx, r.DB, r.Timeout)
+	}
+	if err == nil && !gates.exist() && r.Warn != nil {
+		r.Warn(fmt.Sprintf("the cluster is at feature level %d, and closes its shards for a restore only from level %d on: "+
+			"let no clients in until the restore has ended", gates.level, feature.Gate))
+	}
+	return gates, err
+}
+
+// write writes the keys of some slots, and calls Finish.
+func (r *Restore) write(ctx context.Context, selected slots.Set) error {
 	w := &restorer{Restore: r, selected: selected}
-	err = w.prepare(ctx)
+	err := w.prepare(ctx)
 	if err == nil {
 		err = w.pass(ctx)
 	}
@@ -80,24 +157,10 @@ func (r *Restore) Run(ctx context.Context) (Counts, error) {
 		w.owners = true
 		err = w.pass(ctx)
 	}
-	if err != nil {
-		return r.counts, r.interrupted(ctx, err)
+	if err == nil && r.Finish != nil {
+		err = r.Finish()
 	}
-	return r.counts, nil
-}
-
-// check refuses a restore that would mix two sets of data. It returns the slots to restore.
-func (r *Restore) check(ctx context.Context) (slots.Set, error) {
-	if r.Shard != nil {
-		if err := r.awaitOwners(ctx); err != nil {
-			return nil, err
-		}
-		return r.slotsOf(*r.Shard)
-	}
-	if err := r.checkLevel(ctx); err != nil || r.Resume {
-		return slots.All(), err
-	}
-	return slots.All(), CheckEmpty(ctx, r.DB, r.Timeout)
+	return err
 }
 
 // awaitOwners waits until all shards have confirmed their slots, if some have ever moved. After an
@@ -140,34 +203,51 @@ func (r *Restore) slotsOf(id uint32) (slots.Set, error) {
 	return owned, nil
 }
 
-// CheckEmpty returns an error if a cluster has keys.
+// CheckEmpty returns an error if a cluster has keys, or if another restore has not ended.
 func CheckEmpty(ctx context.Context, db *client.Client, timeout time.Duration) error {
+	err := checkNoKeys(ctx, db, timeout)
+	if errors.Is(err, link.ErrRestoring) {
+		return errUnfinished
+	}
+	return err
+}
+
+var errNotEmpty = errors.New("the cluster is not empty")
+
+func checkNoKeys(ctx context.Context, db *client.Client, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	pairs, err := db.Scan(ctx, client.ScanOptions{Start: databases, Limit: 1})
 	if err == nil && len(pairs) > 0 {
-		err = fmt.Errorf("the cluster is not empty: it has the key %.64q; nothing was written\n"+
-			"Hint: --resume continues an interrupted restore, and --shard restores a shard that has lost its data", pairs[0].Key)
+		err = fmt.Errorf("%w: it has the key %.64q; nothing was written\n"+
+			"Hint: --resume continues an interrupted restore, and --shard restores a shard that has lost its data", errNotEmpty, pairs[0].Key)
 	}
 	if err != nil {
 		return err
 	}
 	pairs, err = db.Scan(ctx, client.ScanOptions{Start: Owners, End: Elements + "\xff", Limit: 1})
 	if err == nil && len(pairs) > 0 {
-		err = errors.New("the cluster is not empty: it has elements of deleted Redis keys; nothing was written\n" +
-			"Hint: a running Redis server deletes them; try again later")
+		err = fmt.Errorf("%w: it has elements of deleted Redis keys; nothing was written\n"+
+			"Hint: a running Redis server deletes them; try again later", errNotEmpty)
 	}
 	return err
 }
 
-// interrupted says how to continue.
-func (r *Restore) interrupted(ctx context.Context, err error) error {
+// interrupted says how to continue. closed means that shards stay closed to other clients.
+func (r *Restore) interrupted(ctx context.Context, err error, closed bool) error {
 	progress := fmt.Sprintf("the restore was interrupted after %d of %d keys", r.counts.total(), r.Whole.Pairs)
+	state, abandon := "Hint: let no clients in until the restore has ended", ""
+	if closed {
+		state, abandon = "Note: the shards stay closed to other clients until the restore has ended", "\n"+AbandonHint
+	}
 	switch conflict, conflicts := errors.AsType[conflictError](err); {
 	case conflicts:
-		return fmt.Errorf("%s: %w\nHint: another client writes to the cluster, or the cluster was never restored from this dump", progress, conflict)
+		return fmt.Errorf("%s: %w\nHint: another client has written to the cluster, or the cluster was never restored from this dump%s",
+			progress, conflict, abandon)
 	case ctx.Err() != nil:
 		err = ctx.Err()
+	case errors.Is(err, link.ErrOtherRestore), errors.Is(err, link.ErrRestoring):
+		return fmt.Errorf("%s: %v\nHint: `anode status` says whether a restore has to be resumed", progress, err)
 	}
 	again := "anode restore --resume " + r.Flags + r.File.name
 	if r.Shard != nil {
@@ -175,7 +255,7 @@ func (r *Restore) interrupted(ctx context.Context, err error) error {
 	}
 	// The error is not wrapped: an unknown outcome of a batch does not matter, because the next
 	// restore finds out.
-	return fmt.Errorf("%s: %v\nHint: let no clients in until the restore has ended\nHint: to continue, run: %s", progress, err, again)
+	return fmt.Errorf("%s: %v\n%s%s\nHint: to continue, run: %s", progress, err, state, abandon, again)
 }
 
 // conflictError means that a key has another value than in the dump.
@@ -271,13 +351,13 @@ func (w *restorer) add(ctx context.Context, p client.Pair) {
 // send hands a batch to a worker. It blocks while all workers are busy.
 func (w *restorer) send(ctx context.Context, b *batch) {
 	if pairs := b.pairs; len(pairs) > 0 {
-		w.workers.Go(func() error { return w.write(ctx, pairs) })
+		w.workers.Go(func() error { return w.writeBatch(ctx, pairs) })
 	}
 	*b = batch{}
 }
 
-// write writes a batch in one transaction, and tries again if that can help.
-func (w *restorer) write(ctx context.Context, pairs []client.Pair) error {
+// writeBatch writes a batch in one transaction, and tries again if that can help.
+func (w *restorer) writeBatch(ctx context.Context, pairs []client.Pair) error {
 	for try := 1; ; try++ {
 		counts, err := w.writeOnce(ctx, pairs)
 		if err == nil {
@@ -290,7 +370,7 @@ func (w *restorer) write(ctx context.Context, pairs []client.Pair) error {
 			return nil
 		}
 		again := errors.Is(err, client.ErrOutcomeUnknown) || errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrOverloaded)
-		if !again || try == tries || ctx.Err() != nil {
+		if !again || errors.Is(err, link.ErrRestoring) || try == tries || ctx.Err() != nil {
 			return err
 		}
 	}
@@ -329,6 +409,9 @@ func (w *restorer) writeOnce(ctx context.Context, pairs []client.Pair) (Counts, 
 			if err != nil {
 				return n, err
 			}
+		}
+		if n.Written > 0 {
+			w.wrote.Store(true)
 		}
 		if w.owners {
 			err = tx.Put(ctx, restored, []byte(rand.Text()))

@@ -90,6 +90,6 @@ func (s State) leadersSpread() bool {
 	for _, name := range members {
 		fewest = min(fewest, best[name])
 	}
-	return slices.ContainsFunc(s.Cluster.Shards, func(g overview.Shard) bool { return g.State != overview.OK }) ||
+	return slices.ContainsFunc(s.Cluster.Shards, func(g overview.Shard) bool { return !g.Whole() }) ||
 		!slices.ContainsFunc(members, func(name string) bool { return leads[name] > most || leads[name] < fewest })
 }

@@ -157,7 +157,7 @@ func (c *Cluster) silentNode(name string) Problem {
 // ofShards are the causes that concern a shard, and not the node that reports them.
 var ofShards = []admin.Cause{
 	admin.CauseDataLoss, admin.CauseNoQuorum, admin.CauseNoLeader, admin.CauseElecting,
-	admin.CauseForming, admin.CauseRollingBack, admin.CauseNoCommit, admin.CauseReclaiming, admin.CauseMoveWaits,
+	admin.CauseForming, admin.CauseRollingBack, admin.CauseNoCommit, admin.CauseReclaiming, admin.CauseMoveWaits, admin.CauseRestoring,
 }
 
 // String returns the problem as a line of text.

@@ -65,7 +65,7 @@ func (c *Cluster) title() string {
 // trafficTable returns a header and a row for each shard, or at most room lines.
 func (c *Cluster) trafficTable(width, room int, paint Paint) []string {
 	shards := slices.Clone(c.Shards)
-	rank := []State{Down, Unknown, Degraded, OK}
+	rank := []State{Down, Unknown, Degraded, Restoring, OK}
 	slices.SortStableFunc(shards, func(a, b Shard) int {
 		return cmp.Compare(slices.Index(rank, a.State), slices.Index(rank, b.State))
 	})

@@ -30,7 +30,7 @@ func (on Paint) in(colour, text string) string {
 }
 
 var (
-	colours         = map[State]string{Down: red, Unknown: yellow, Degraded: yellow}
+	colours         = map[State]string{Down: red, Unknown: yellow, Degraded: yellow, Restoring: yellow}
 	severityColours = map[admin.Severity]string{admin.Failure: red, admin.Passing: yellow,
 		admin.Warning: yellow}
 )
@@ -100,6 +100,8 @@ func (s *Shard) stateWords() string {
 	switch {
 	case s.State == OK:
 		return "ok"
+	case s.State == Restoring:
+		return "closed by a restore"
 	case s.State == Degraded && s.Survives > 0:
 		return fmt.Sprintf("degraded: survives %d more", s.Survives)
 	case s.State == Degraded:
@@ -197,6 +199,9 @@ func (c *Cluster) Verdict() string {
 	}
 	if full := c.which(func(s *Shard) bool { return s.Full && !s.forms() }); len(full) > 0 {
 		all = append(all, ShardList(full)+Plural(len(full), " is full", " are full"))
+	}
+	if closed := c.which(func(s *Shard) bool { return s.Restoring }); len(closed) > 0 {
+		all = append(all, ShardList(closed)+Plural(len(closed), " is", " are")+" closed by a restore that has not ended")
 	}
 	say(silent, "does", "do", "answer")
 	say(unreported, "does", "do", "report")

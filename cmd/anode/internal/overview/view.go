@@ -25,6 +25,8 @@ const (
 	OK State = "ok"
 	// Degraded: it serves, and some of its replicas do not take part.
 	Degraded State = "degraded"
+	// Restoring: all of its replicas take part, and it serves only a restore.
+	Restoring State = "restoring"
 	// Down: it does not serve, or none of its nodes answers.
 	Down State = "down"
 	// Unknown: the nodes with its replicas answer, and cannot report them.
@@ -61,6 +63,8 @@ type Shard struct {
 	Survives int `json:"survives"`
 	// Full: it refuses writes that add data.
 	Full bool `json:"full,omitempty"`
+	// Restoring: a restore has closed it to other clients.
+	Restoring bool `json:"restoring,omitempty"`
 	// Cause is why the shard does not serve, and Seconds is for how long.
 	Cause   string   `json:"cause,omitempty"`
 	Seconds float64  `json:"seconds,omitempty"`
@@ -76,7 +80,10 @@ type Shard struct {
 }
 
 // Serves reports whether the shard serves.
-func (s *Shard) Serves() bool { return s.State == OK || s.State == Degraded }
+func (s *Shard) Serves() bool { return s.Whole() || s.State == Degraded }
+
+// Whole reports whether the shard serves, and all of its replicas take part.
+func (s *Shard) Whole() bool { return s.State == OK || s.State == Restoring }
 
 // Report returns the latest report about a shard that serves, or else nil.
 func (s *Shard) Report() *status.Replica { return s.leading }
@@ -152,7 +159,7 @@ func New(s *client.ClusterStatus) *Cluster {
 	}
 	c.place(c.latest())
 	c.share(c.latest())
-	c.OK = !slices.ContainsFunc(c.Shards, func(s Shard) bool { return (!s.Serves() || s.Full) && !s.forms() })
+	c.OK = !slices.ContainsFunc(c.Shards, func(s Shard) bool { return (!s.Serves() || s.Full || s.Restoring) && !s.forms() })
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		c.OK = c.OK && (n.Ready || n.retired() && c.silent(n.Node))
@@ -351,6 +358,10 @@ func (s *Shard) serves(c *Cluster) {
 		} else if r.Status != takesPart && r.Status != unknown {
 			s.State, s.Survives = Degraded, max(0, s.Survives-1)
 		}
+	}
+	s.Restoring = slices.ContainsFunc(s.Replicas, func(r Replica) bool { return c.Node(r.Node).has(s.Shard, admin.CauseRestoring) })
+	if s.Restoring && s.State == OK {
+		s.State = Restoring
 	}
 }
 

@@ -1,0 +1,81 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"math"
+
+	"github.com/anodekv/anode/internal/base/env"
+	"github.com/anodekv/anode/internal/client/conn"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/txn/gate"
+	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/twopc/coordinator"
+)
+
+func (c linkedClient) LastRestore(ctx context.Context) (number uint64, unfinished bool, err error) {
+	err = c.atAllOwners(ctx, func(groups []wire.GroupID) error {
+		gates, err := c.setGates(ctx, groups, 0, false)
+		for _, g := range gates {
+			number, unfinished = max(number, g.Restore), unfinished || g.Closed()
+		}
+		return err
+	})
+	return number, unfinished, err
+}
+
+func (c linkedClient) SetGate(ctx context.Context, restore uint64, closed bool) error {
+	return c.atAllOwners(ctx, func(groups []wire.GroupID) error {
+		// If two restores begin at once, the first shard decides between them.
+		if _, err := c.setGates(ctx, groups[:1], restore, closed); err != nil {
+			return err
+		}
+		_, err := c.setGates(ctx, groups[1:], restore, closed)
+		return err
+	})
+}
+
+// atAllOwners calls do with the owners of all slots, until no slot has moved during a call. Slots
+// that move later take the gate of their source along.
+func (c *Client) atAllOwners(ctx context.Context, do func([]wire.GroupID) error) error {
+	const op = "restore"
+	return c.withLayout(ctx, op, func(l *slots.Layout) error {
+		groups, err := l.OwnersSince(slots.All(), math.MaxInt64)
+		if err != nil {
+			return err
+		}
+		if err := do(groups); err != nil {
+			return err
+		}
+		_, err = c.momentAt(ctx, op, l, groups)
+		return err
+	})
+}
+
+// setGates calls setGate for some shards at the same time.
+func (c *Client) setGates(ctx context.Context, groups []wire.GroupID, restore uint64, closed bool) ([]gate.Gate, error) {
+	gates, errs := make([]gate.Gate, len(groups)), make([]error, len(groups))
+	env.Each(c.env, len(groups), func(i int) {
+		gates[i], errs[i] = c.setGate(ctx, &conn.GateCall{Group: groups[i], Restore: restore, Closed: closed})
+	})
+	return gates, cmp.Or(errs...)
+}
+
+// setGate changes the gate of one shard, and returns its state.
+func (c *Client) setGate(ctx context.Context, call *conn.GateCall) (gate.Gate, error) {
+	const op = "restore"
+	k := c.conn.NewCall(conn.Gate)
+	k.Gate = call
+	if err := c.doOnce(ctx, k, op, ""); err != nil {
+		return gate.Gate{}, err
+	}
+	defer c.conn.Release(k)
+	if k.Done.Result != coordinator.ResultValues {
+		return gate.Gate{}, c.failureOf(ctx, k, op, "")
+	}
+	if call.Restore != 0 && call.After != call.Wanted {
+		return call.After, link.ErrOtherRestore
+	}
+	return call.After, nil
+}

@@ -1,0 +1,75 @@
+package dump
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/paxos/wire"
+)
+
+// AbandonHint says how to give up a restore.
+const AbandonHint = "Hint: to give the restore up, and serve the keys that it has written, run: anode restore --abandon"
+
+var errUnfinished = errors.New("another restore has begun and not ended; nothing was written\n" +
+	"Hint: if it was interrupted, repeat its command with --resume\n" + AbandonHint)
+
+// gates closes the shards to other clients during a restore.
+type gates struct {
+	db      *client.Client
+	timeout time.Duration
+	// level is the lowest one of the shards. Below [feature.Gate] they stay open.
+	level wire.Level
+	// restore is the number of the last restore. wasClosed means that it had not ended when the
+	// gates were read.
+	restore   uint64
+	wasClosed bool
+}
+
+// readGates asks all shards for their feature levels and their gates.
+func readGates(ctx context.Context, db *client.Client, timeout time.Duration) (*gates, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	level, err := link.Client(db).Level(ctx)
+	g := &gates{db: db, timeout: timeout, level: level}
+	if err == nil && g.exist() {
+		g.restore, g.wasClosed, err = link.Client(db).LastRestore(ctx)
+	}
+	return g, err
+}
+
+func (g *gates) exist() bool { return g.level >= feature.Gate }
+
+// close begins a restore. An earlier one that still runs can neither read nor write afterwards.
+func (g *gates) close(ctx context.Context) error {
+	g.restore++
+	return g.set(ctx, true)
+}
+
+func (g *gates) open(ctx context.Context) error { return g.set(ctx, false) }
+
+func (g *gates) set(ctx context.Context, closed bool) error {
+	if !g.exist() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, g.timeout)
+	defer cancel()
+	return link.Client(g.db).SetGate(ctx, g.restore, closed)
+}
+
+// Abandon opens the shards that a restore has closed, and reports whether there were any. If that
+// restore still runs, it fails.
+func Abandon(ctx context.Context, db *client.Client, timeout time.Duration) (bool, error) {
+	g, err := readGates(ctx, db, timeout)
+	if err != nil || !g.wasClosed {
+		return false, err
+	}
+	if err := g.open(ctx); err != nil {
+		return false, fmt.Errorf("open the shards: %w\nHint: some may be open; repeat the command", err)
+	}
+	return true, nil
+}

@@ -1,0 +1,57 @@
+package leader
+
+import (
+	"bytes"
+
+	"github.com/anodekv/anode/internal/txn/gate"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// A restore closes a shard to all other clients, see package gate. The log votes their transactions
+// down. The leader refuses them before that, and refuses their reads.
+
+var (
+	closedByRestore = txn.Refusal{Reason: txn.ReasonRestoring, Detail: "a restore has begun and not ended; see `anode status`"}
+	restoreReplaced = txn.Refusal{Reason: txn.ReasonRestoring, Detail: "this restore was given up or taken over, or the shard has lost its data"}
+)
+
+// checkGate returns why a command without a record is not logged, or nil. If its session has ended,
+// an earlier copy may have committed, and the log says so. A follower's proposal is logged, too, or
+// it would stay recorded.
+func checkGate(state *participant.Reader, from sender, command participant.Command) *txn.Refusal {
+	if t, ok := command.(participant.Transaction); ok && state.ClosedTo(t) && from.isClient() && state.Awaits(t) {
+		return &closedByRestore
+	}
+	return nil
+}
+
+// refuseAtGate refuses a read that the gate keeps out, and reports whether it did.
+func (l *Leader) refuseAtGate(r *read) bool {
+	switch {
+	case r.restore == l.state.Gate().Pass() || !r.needsGate():
+		return false
+	case r.restore != 0:
+		l.refuseRead(r, &restoreReplaced)
+	default:
+		l.refuseRead(r, &closedByRestore)
+	}
+	return true
+}
+
+// needsGate reports whether the answer to a read says anything about keys.
+func (r *read) needsGate() bool {
+	if s := r.scan; s != nil {
+		asksForTime := len(s.End) > 0 && bytes.Equal(s.Start, s.End)
+		return !asksForTime
+	}
+	return len(r.keys) > 0 || r.work != nil || r.watch != nil
+}
+
+// replyGate answers a [gate.Set]. No power loss may undo what the answer says.
+func (l *Leader) replyGate(to wire.Caller, nonce uint64) {
+	reply := gate.Reply{Nonce: nonce, Gate: l.state.Gate()}
+	l.replyFromDisk(to, wire.KindGateReply, func(b []byte) []byte { return gate.ReplyBody.Append(b, &reply) })
+	l.hurry(l.state.Applied())
+}
