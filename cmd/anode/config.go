@@ -153,10 +153,10 @@ Exit codes:
 	return cmd
 }
 
-// makePrivate takes the rights of other users from a regular file, if a node would refuse it as a
-// key file.
+// makePrivate takes the rights of other users from a regular file, which a shell has created
+// with its umask.
 func makePrivate(f *os.File) error {
-	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o027 != 0 {
+	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o077 != 0 {
 		return f.Chmod(0o600)
 	}
 	return nil

@@ -40,7 +40,8 @@ With --users the dump also has the users and their permissions. Protect it like
 a key file then.
 
 FILE appears when the dump is complete. A dump on standard output is complete
-only if the exit code is 0. Dumps have checksums and are not encrypted.
+only if the exit code is 0. Dumps have checksums and are not encrypted. Their
+file gets the mode 0600, also if standard output is redirected to it.
 
 The dump fails if a shard has no leader. With --incomplete, it has what one
 node still holds of such a shard. Recent writes can be missing, and
@@ -60,6 +61,11 @@ Exit codes:
 			}
 			if len(args) == 0 && isTerminal(os.Stdout) {
 				return errors.New("a dump is binary and standard output is a terminal: name a file")
+			}
+			if len(args) == 0 {
+				if err := makePrivate(os.Stdout); err != nil {
+					printWarnings([]string{fmt.Sprintf("other users can read the dump: %v; run chmod 0600 on the file", err)})
+				}
 			}
 			if len(args) == 1 {
 				if args[0], err = pathArgument(args[0]); err != nil {

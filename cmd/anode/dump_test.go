@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -214,5 +215,22 @@ func TestRestoreOneShard(t *testing.T) {
 	}
 	if out, _, exit := run(t, append([]string{"restore", "--shard", "0", "-o", "json", file}, args...)...); exit != 0 || !strings.Contains(out, fmt.Sprintf(`"same":%d`, n.Written)) {
 		t.Errorf("again: exit code %d, %s", exit, out)
+	}
+}
+
+func TestARedirectedDumpIsPrivate(t *testing.T) {
+	t.Parallel()
+	s := newSession(t)
+	for _, mode := range []os.FileMode{0o644, 0o640} {
+		out, err := os.Create(filepath.Join(t.TempDir(), "dump"))
+		succeeds(t, err, out.Chmod(mode))
+		cmd := exec.CommandContext(t.Context(), binary, "dump", "--servers", s.servers)
+		cmd.Stdout = out
+		succeeds(t, cmd.Run())
+		info, err := out.Stat()
+		succeeds(t, err, out.Close())
+		if info.Mode().Perm() != 0o600 || info.Size() == 0 {
+			t.Errorf("a file of mode %v has mode %v and %d bytes", mode, info.Mode(), info.Size())
+		}
 	}
 }

@@ -96,6 +96,9 @@ func podTakeCommand() *cobra.Command {
 			if keys.Replica != [wire.KeySize]byte{} {
 				return fmt.Errorf("%s has the keys of nodes, and is no credential", args[0])
 			}
+			if err := makePrivate(os.Stdout); err != nil {
+				return fmt.Errorf("other users could read the credential: %w", err)
+			}
 			secret := fmt.Sprintf("%x", keys.Client)
 			if err := printResult(cmd, map[string]string{"client": secret}, "client: %s\n", secret); err != nil {
 				return err
