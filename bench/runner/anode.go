@@ -9,11 +9,16 @@ import (
 	"github.com/anodekv/anode/client"
 )
 
+// Prefix begins all keys of `anode bench`, so that it changes no keys of programs.
+const Prefix = "anode-bench/"
+
 // Anode is a [Store] for an anode cluster. Several may share one [client.Client].
 type Anode struct {
 	DB *client.Client
 	// Attempts limits how often a transaction is run; 0 leaves it to the context.
 	Attempts int
+	// Prefix is put before each key of the workload.
+	Prefix string
 
 	// body is the function of all transactions. It is allocated once and works on op.
 	body             func(context.Context, *client.Txn) error
@@ -28,12 +33,12 @@ func (a *Anode) Do(ctx context.Context, op *workload.Op) (out Outcome) {
 	case op.Kind == workload.Scan:
 		out = a.scan(ctx, op)
 	case len(op.Writes) == 0 && len(op.Reads) == 1:
-		_, out.Err = a.DB.Get(ctx, op.Reads[0])
+		_, out.Err = a.DB.Get(ctx, a.Prefix+op.Reads[0])
 		if errors.Is(out.Err, client.ErrNotFound) {
 			out.Err, out.Missing = nil, 1
 		}
 	case len(op.Reads) == 0 && len(op.Writes) == 1:
-		out.Err = a.DB.Put(ctx, op.Writes[0], op.Value)
+		out.Err = a.DB.Put(ctx, a.Prefix+op.Writes[0], op.Value)
 	default:
 		out = a.transaction(ctx, op)
 	}
@@ -74,7 +79,7 @@ func (a *Anode) attempt(ctx context.Context, tx *client.Txn) error {
 	a.missing = 0
 	value := a.op.Value
 	if len(a.op.Reads) > 0 {
-		values, err := tx.GetAll(ctx, a.op.Reads...)
+		values, err := tx.GetAll(ctx, a.prefixed(a.op.Reads)...)
 		if err != nil {
 			return err
 		}
@@ -90,18 +95,29 @@ func (a *Anode) attempt(ctx context.Context, tx *client.Txn) error {
 	for _, key := range a.op.Writes {
 		var err error
 		if a.op.Kind == workload.Add {
-			err = tx.Add(ctx, key, 1)
+			err = tx.Add(ctx, a.Prefix+key, 1)
 		} else {
-			err = tx.Put(ctx, key, value)
+			err = tx.Put(ctx, a.Prefix+key, value)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	if a.op.Kind == workload.Fee {
-		return tx.Add(ctx, workload.FeeKey, 1)
+		return tx.Add(ctx, a.Prefix+workload.FeeKey, 1)
 	}
 	return nil
+}
+
+func (a *Anode) prefixed(keys []string) []string {
+	if a.Prefix == "" {
+		return keys
+	}
+	all := make([]string, len(keys))
+	for i, key := range keys {
+		all[i] = a.Prefix + key
+	}
+	return all
 }
 
 // endOfRecords follows all keys that consist of "user" and a number. A scan ends there, because
@@ -110,9 +126,9 @@ const endOfRecords = "user:"
 
 func (a *Anode) scan(ctx context.Context, op *workload.Op) (out Outcome) {
 	out.Retries = -1
-	keys := client.ScanOptions{Start: op.Reads[0], Limit: op.ScanKeys}
-	if keys.Start < endOfRecords {
-		keys.End = endOfRecords
+	keys := client.ScanOptions{Prefix: a.Prefix, Start: a.Prefix + op.Reads[0], Limit: op.ScanKeys}
+	if op.Reads[0] < endOfRecords {
+		keys.End = a.Prefix + endOfRecords
 	}
 	out.Err = a.DB.View(ctx, func(ctx context.Context, tx *client.Txn) error {
 		out.Retries++

@@ -47,9 +47,10 @@ type bench struct {
 }
 
 const benchHelp = `Insert keys, run a workload for a while, and print throughput and latencies on
-one line, and for each kind of operation if there are several. The keys begin
-with "user" and are not deleted. Standard error shows the progress: each second
-on a terminal, and otherwise every 30 s.
+one line, and for each kind of operation if there are several. All keys begin
+with "anode-bench/". They stay until 'anode delete --prefix anode-bench/'.
+Standard error shows the progress: each second on a terminal, and otherwise
+every 30 s.
 
 Workloads:
 
@@ -67,8 +68,8 @@ Workloads:
                       with a hash tag for each warehouse; no audited result
   tpcc-untagged       the same, with each warehouse spread over all shards
 
-TPC-C replaces all keys that begin with "user-tpcc/". It also prints attempts
-and latencies for each kind of transaction, and checks its books at the end.
+TPC-C replaces all keys that begin with "anode-bench/tpcc/". It also prints
+attempts and latencies for each kind of transaction, and checks its books.
 
 By default each client sends its next request when the last one is answered
 (closed loop). With --rate, requests are due at a fixed rate, and latency
@@ -126,7 +127,7 @@ func benchCommand() *cobra.Command {
 			defer stop()
 			err = b.run(ctx, w, &c)
 			if errors.Is(err, client.ErrDenied) {
-				return explainDenial(err, `the keys of a benchmark begin with "user", so it needs a user with --write user`)
+				return explainDenial(err, "a benchmark has keys of its own, so it needs a user with --write "+runner.Prefix)
 			}
 			return explain(err, c.Timeout)
 		},
@@ -269,7 +270,7 @@ func shortReads(db *client.Client) (short, all uint64) {
 func (b *bench) stores(dbs []*client.Client, n int) []runner.Store {
 	stores := make([]runner.Store, n)
 	for i := range stores {
-		stores[i] = &runner.Anode{DB: dbs[i%len(dbs)], Attempts: int(b.attempts)}
+		stores[i] = &runner.Anode{DB: dbs[i%len(dbs)], Attempts: int(b.attempts), Prefix: runner.Prefix}
 	}
 	return stores
 }

@@ -93,8 +93,26 @@ func TestBench(t *testing.T) {
 		}
 		seeds[seed] = true
 	}
-	if out, _, exit := run(t, "get", "user000000000007", "--servers", servers); exit != 0 || len(out) != 101 {
+	if out, _, exit := run(t, "get", "anode-bench/user000000000007", "--servers", servers); exit != 0 || len(out) != 101 {
 		t.Errorf("what it loaded is not there: %d bytes, %d", len(out), exit)
+	}
+}
+
+func TestBenchKeepsToItsPrefix(t *testing.T) {
+	t.Parallel()
+	s := newSession(t)
+	s.do("put userfees 7; put user-tpcc/mine 8; put user6284781860667377211 9", "txn")
+	before := s.do("", "scan").out
+	for _, name := range []string{"hot-add", "add2", "put32", "ycsb-e", "retwis", "tpcc"} {
+		if got := s.do("", "bench", "-w", name, "--keys", "100", "--clients", "2", "--warmup", "0s", "--for", "50ms"); strings.Contains(got.errs, "found no key") {
+			t.Errorf("%s: %s", name, got.errs)
+		}
+	}
+	if got := s.do("", "delete", "--prefix", "anode-bench/"); got.exit != 0 {
+		t.Fatal(got)
+	}
+	if after := s.do("", "scan").out; after != before || strings.Count(after, "\n") != 3 {
+		t.Errorf("the keys were %q, and are %.200q", before, after)
 	}
 }
 
@@ -113,7 +131,7 @@ func TestBenchTPCC(t *testing.T) {
 	bench(0, "the books are right; this is no audited")
 	bench(1, "this one needs {Warehouses:2", "--no-load", "--warehouses", "2")
 	bench(0, "\nwhole-stock,1,0,", "--no-load", "--stock-reader", "-o", "csv")
-	run(t, "put", "user-tpcc/warehouse-paid/{1}/", "0", "--servers", servers)
+	run(t, "put", "anode-bench/tpcc/warehouse-paid/{1}/", "0", "--servers", servers)
 	bench(1, `"books":"wrong"`, "--no-load", "-o", "json")
 }
 

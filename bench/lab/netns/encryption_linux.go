@@ -15,7 +15,7 @@ import (
 )
 
 // benchUser may write the keys of the workloads, which begin with benchPrefix, and no others.
-const benchUser, benchPrefix = "bench", "user"
+const benchUser, benchPrefix = "bench", runner.Prefix
 
 // EncryptionCase is a load under which two modes of encryption are compared.
 type EncryptionCase struct {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/history"
+	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/access/keyfile"
 	"github.com/anodekv/anode/internal/base/wait"
@@ -29,7 +30,7 @@ const (
 )
 
 // loadPrefixes begin all keys of the load: those of histories, of YCSB, and of power cuts.
-var loadPrefixes = []string{"t", "{t", "user", roundsPrefix, unusedPrefix}
+var loadPrefixes = []string{"t", "{t", "user", runner.Prefix, roundsPrefix, unusedPrefix}
 
 // prepareAccess gives the load a credential with limited rights.
 func (r *run) prepareAccess(ctx context.Context) (err error) {

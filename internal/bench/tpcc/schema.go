@@ -8,11 +8,12 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/client"
 )
 
 // Prefix begins all keys.
-const Prefix = "user-tpcc/"
+const Prefix = runner.Prefix + "tpcc/"
 
 // A key has the name of a table, a warehouse, and the numbers in the comment. The sums that
 // payments add to have their own keys, so that they do not conflict with new orders.
