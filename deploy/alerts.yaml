@@ -147,14 +147,14 @@ groups:
           description: "Check what your data must add up to, or restore a backup into an empty cluster."
 
       - alert: AnodeBackupStopped
-        # The second limit suits a daily backup by cron. Lower it if yours runs more often.
+        # The second limit suits a daily backup by cron. Change it if yours has another period.
         expr: |
-          min by (job, namespace, release, instance) (anode_backup_age_seconds{mode="follow"}) > 600
-            or min by (job, namespace, release, instance) (anode_backup_age_seconds) > 26 * 3600
+          min by (job, namespace, release, instance, directory) (anode_backup_age_seconds{mode="follow"}) > 600
+            or min by (job, namespace, release, instance, directory) (anode_backup_age_seconds) > 26 * 3600
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "The backup of {{ $labels.instance }} can restore no recent time"
+          summary: "The backup of {{ $labels.instance }} into {{ $labels.directory }} can restore no recent time"
           description: "It has stopped, or its directory lacks a shard. The output of `anode backup` says why."
 
       - alert: AnodeEncryptionDiffers

@@ -222,8 +222,8 @@ tests:
   - name: access
     interval: 1m
     input_series:
-      - {series: 'anode_encryption{job="anode", instance="n1", mode="required"}', values: '1x70'}
-      - {series: 'anode_encryption{job="anode", instance="n2", mode="on"}', values: '1x70'}
+      - {series: 'anode_encryption{job="anode", instance="n1", directory="/backup", mode="required"}', values: '1x70'}
+      - {series: 'anode_encryption{job="anode", instance="n2", directory="/backup", mode="on"}', values: '1x70'}
       - {series: 'anode_clear_clients{job="anode", instance="n2"}', values: '2x70'}
       - {series: 'anode_logins_total{job="anode", instance="n1", result="failed"}', values: '3x70'}
       - {series: 'anode_denials_total{job="anode", instance="n1"}', values: '0x10 1+1x30 31x30'}
@@ -253,25 +253,27 @@ tests:
               summary: "Clients send keys and values in clear"
               description: "`anode status` names their hosts. Build them with a new client library."
 
-  - name: a service and a cron job stop, and an old backup by hand does not count beside a service
+  - name: a service and a cron job stop, another directory hides neither, and an old run by hand does not count beside a service
     interval: 1m
     input_series:
-      - {series: 'anode_backup_age_seconds{job="anode", instance="n1", mode="follow"}', values: '0+60x30'}
-      - {series: 'anode_backup_age_seconds{job="anode", instance="n2", mode="once"}', values: '93000+60x30'}
-      - {series: 'anode_backup_age_seconds{job="anode", instance="n3", mode="once"}', values: '200000+60x30'}
-      - {series: 'anode_backup_age_seconds{job="anode", instance="n3", mode="follow"}', values: '4x30'}
+      - {series: 'anode_backup_age_seconds{job="anode", instance="n1", directory="/backup", mode="follow"}', values: '0+60x30'}
+      - {series: 'anode_backup_age_seconds{job="anode", instance="n1", directory="/other", mode="follow"}', values: '4x30'}
+      - {series: 'anode_backup_age_seconds{job="anode", instance="n2", directory="/other", mode="once"}', values: '4x30'}
+      - {series: 'anode_backup_age_seconds{job="anode", instance="n2", directory="/backup", mode="once"}', values: '93000+60x30'}
+      - {series: 'anode_backup_age_seconds{job="anode", instance="n3", directory="/backup", mode="once"}', values: '200000+60x30'}
+      - {series: 'anode_backup_age_seconds{job="anode", instance="n3", directory="/backup", mode="follow"}', values: '4x30'}
     alert_rule_test:
       - {eval_time: 14m, alertname: AnodeBackupStopped}
       - eval_time: 20m
         alertname: AnodeBackupStopped
         exp_alerts:
-          - exp_labels: {severity: ticket, job: anode, instance: n1}
+          - exp_labels: {severity: ticket, job: anode, instance: n1, directory: /backup}
             exp_annotations:
-              summary: "The backup of n1 can restore no recent time"
+              summary: "The backup of n1 into /backup can restore no recent time"
               description: "It has stopped, or its directory lacks a shard. The output of `anode backup` says why."
-          - exp_labels: {severity: ticket, job: anode, instance: n2}
+          - exp_labels: {severity: ticket, job: anode, instance: n2, directory: /backup}
             exp_annotations:
-              summary: "The backup of n2 can restore no recent time"
+              summary: "The backup of n2 into /backup can restore no recent time"
               description: "It has stopped, or its directory lacks a shard. The output of `anode backup` says why."
 
   - name: a healthy cluster hides nothing of another

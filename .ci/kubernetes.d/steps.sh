@@ -223,7 +223,7 @@ keys=$(anode count)
 eventually prints 'backed up: 4 of 4 shards' kubectl logs anode-0 -c backup
 backup=$(restore --check /backup 2>&1 | grep -oE '/backup/[0-9a-f]{16}' || true)
 eventually prints "ok: $keys keys" restore --check "$backup"
-eventually prints 'anode_backup_age_seconds.mode="follow"' curl -sSf "http://$(pods .status.podIP | cut -d ' ' -f 1):6999/metrics"
+eventually prints 'anode_backup_age_seconds.directory=.*mode="follow"' curl -sSf "http://$(pods .status.podIP | cut -d ' ' -f 1):6999/metrics"
 anode scan >~/before
 
 say "start all pods while the backup's storage is down"

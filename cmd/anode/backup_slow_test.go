@@ -120,7 +120,7 @@ func restartBackedUp(t *testing.T, f *fleet) {
 		succeeds(t, err)
 		defer answer.Body.Close()
 		text, _ := io.ReadAll(answer.Body)
-		_, rest, _ := strings.Cut(string(text), `anode_backup_age_seconds{mode="follow"}`)
+		_, rest, _ := strings.Cut(string(text), `",mode="follow"}`) // of anode_backup_age_seconds
 		var age float64
 		_, err = fmt.Sscan(rest, &age)
 		return err == nil && age+1 < since.Seconds()

@@ -224,8 +224,8 @@ func TestARedirectedDumpIsPrivate(t *testing.T) {
 	for _, mode := range []os.FileMode{0o644, 0o640} {
 		out, err := os.Create(filepath.Join(t.TempDir(), "dump"))
 		succeeds(t, err, out.Chmod(mode))
-		cmd := exec.CommandContext(t.Context(), binary, "dump", "--servers", s.servers)
-		cmd.Stdout = out
+		cmd := exec.CommandContext(t.Context(), binary, "dump")
+		cmd.Env, cmd.Stdout = s.env, out
 		succeeds(t, cmd.Run())
 		info, err := out.Stat()
 		succeeds(t, err, out.Close())

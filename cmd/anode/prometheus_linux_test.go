@@ -120,6 +120,9 @@ func TestSlowPrometheusWatchesACluster(t *testing.T) {
 	nodes := startProcesses(t)
 	nodes.formed()
 	nodes.must("put", "k", "v")
+	if _, errs, exit := run(t, "backup", "--config", filepath.Join(nodes.dir, "0.yaml"), t.TempDir()); exit != 0 {
+		t.Fatal(errs)
+	}
 	p := startPrometheus(nodes)
 	p.await("sum(up) == 3")
 	for _, expression := range expressions(t) {

@@ -35,6 +35,7 @@ func (e *Endpoint) metrics() http.Handler {
 var (
 	nodeFields    = fieldsOf(reflect.TypeFor[NodeStatus]())
 	replicaFields = fieldsOf(reflect.TypeFor[ReplicaStatus](), "shard")
+	backupFields  = fieldsOf(reflect.TypeFor[BackupStatus](), "directory", "mode")
 	learnerFields = fieldsOf(reflect.TypeFor[LearnerStatus](), "shard")
 
 	upDesc         = describe("replica_up", "Whether the replica's loop answers.", "shard")
@@ -60,7 +61,7 @@ func (collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{upDesc, statusDesc, attachModeDesc, problemsDesc, memberDesc, durabilityDesc, encryptionDesc, changeDesc, removedDesc, latencyDesc} {
 		out <- d
 	}
-	for _, f := range slices.Concat(nodeFields, replicaFields, learnerFields) {
+	for _, f := range slices.Concat(nodeFields, replicaFields, learnerFields, backupFields) {
 		out <- f.desc
 	}
 }
@@ -77,6 +78,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	}
 	for _, l := range s.Learners {
 		collect(out, learnerFields, l, strconv.FormatUint(uint64(l.Shard), 10))
+	}
+	for _, b := range s.Backups {
+		collect(out, backupFields, b, b.Directory, b.Mode)
 	}
 	for _, id := range s.RemovedShards {
 		out <- prometheus.MustNewConstMetric(removedDesc, prometheus.GaugeValue, 1, strconv.FormatUint(uint64(id), 10))

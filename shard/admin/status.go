@@ -44,8 +44,10 @@ type NodeStatus struct {
 	Access   AccessStatus `json:"access"`
 	// OldClients counts the addresses of recent clients that cannot follow slots to other shards.
 	OldClients int `json:"old_clients" metric:"old_clients" help:"Clients of the last minute that are too old to follow hash slots to other shards."`
-	// BackupAge has the age of the last time that the node's backup can restore, by its mode.
-	BackupAge map[string]uint64 `json:"backup_age_seconds,omitempty" metric:"backup_age_seconds" label:"mode" help:"Age of the last time that the directory of the node's backup can restore; mode is follow or once. Absent if no backup has run."`
+	// Backups are the directories into which the node is backed up. BackupAge has their highest age
+	// for each mode.
+	Backups   []BackupStatus    `json:"backups,omitempty"`
+	BackupAge map[string]uint64 `json:"backup_age_seconds,omitempty"`
 	// RemovedShards are the shards that the cluster no longer has.
 	RemovedShards []topology.ID `json:"removed_shards,omitempty"`
 }
@@ -190,3 +192,12 @@ type FramesStatus struct {
 }
 
 func (e *Endpoint) status(r *http.Request) (int, any) { return http.StatusOK, e.describe(r) }
+
+// BackupStatus describes the backups of a node into one directory.
+type BackupStatus struct {
+	Directory string `json:"directory"`
+	// Mode is follow or once.
+	Mode string `json:"mode"`
+	// Age is that of the last time that the directory can restore, in seconds.
+	Age uint64 `json:"age_seconds" metric:"backup_age_seconds" help:"Age of the last time that a backup directory of the node can restore; mode is follow or once. Absent if no backup has run."`
+}

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -9,14 +11,16 @@ import (
 
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/shard/backupage"
+	"github.com/anodekv/anode/shard/admin"
 )
 
 // diskFacts has all that the status needs from the data directory. One goroutine reads it there, so
 // that a disk that hangs cannot hold up the status, which reports it.
 type diskFacts struct {
-	task    diskTask
-	room    atomic.Pointer[int64]
-	backups atomic.Pointer[backupage.Times]
+	task        diskTask
+	room        atomic.Pointer[int64]
+	backups     atomic.Pointer[backupage.Times]
+	directories atomic.Pointer[map[backupage.Backup]time.Time]
 }
 
 // watch renews the facts until the node stops.
@@ -29,6 +33,7 @@ func (f *diskFacts) watch(run context.Context, dir string) {
 			f.room.Store(nil)
 		}
 		f.backups.Store(new(backupage.Read(dir)))
+		f.directories.Store(new(backupage.ByDirectory(dir)))
 		f.task.end(nil)
 	}
 }
@@ -41,13 +46,18 @@ func (f *diskFacts) free() int64 {
 	return -1
 }
 
-// backupSeconds returns the age for each mode in which a backup has run.
-func (f *diskFacts) backupSeconds() map[string]uint64 {
-	ages := map[string]uint64{}
-	if times := f.backups.Load(); times != nil {
-		for mode, last := range *times {
-			ages[string(mode)] = uint64(time.Since(last).Abs().Seconds())
+// backupAges returns the age of each backup directory, and the highest age for each mode.
+func (f *diskFacts) backupAges() (all []admin.BackupStatus, byMode map[string]uint64) {
+	byMode = map[string]uint64{}
+	if times := f.directories.Load(); times != nil {
+		for b, last := range *times {
+			mode, age := string(b.Mode), uint64(time.Since(last).Abs().Seconds())
+			all = append(all, admin.BackupStatus{Mode: mode, Directory: b.Directory, Age: age})
+			byMode[mode] = max(byMode[mode], age)
 		}
 	}
-	return ages
+	slices.SortFunc(all, func(a, b admin.BackupStatus) int {
+		return cmp.Or(cmp.Compare(a.Directory, b.Directory), cmp.Compare(a.Mode, b.Mode))
+	})
+	return all, byMode
 }

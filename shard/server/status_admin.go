@@ -40,11 +40,12 @@ func (r *reporter) describe(v *gossip.View, state *health.Node, problems []admin
 	out := admin.NodeStatus{
 		Node: name, Cluster: v.Topology.Cluster, Zone: self.Zone, Durability: state.Durability, Offload: state.Offload,
 		Problems: problems, Normal: admin.Ready(problems), Replicas: []admin.ReplicaStatus{}, OldClients: s.OldClients,
-		DiskFree: r.disk.free(), BackupAge: r.disk.backupSeconds(),
+		DiskFree: r.disk.free(),
 		Memory: admin.MemoryStatus{Limit: r.memory.Plan().Limit, Data: r.memory.Taken(), DataLimit: r.memory.DataLimit()},
 		Access: admin.AccessStatus{Encryption: s.Encryption, ClearClients: s.ClearClients, ClearHosts: s.ClearHosts,
 			Logins: s.Logins, FailedLogins: s.FailedLogins, Denials: s.Denials},
 	}
+	out.Backups, out.BackupAge = r.disk.backupAges()
 	out.Drained = self.Removed || slices.Contains(v.Directory.Plan.Drained, name) && len(v.Topology.ReplicasOn(name)) == 0
 	for _, shard := range v.Directory.Shards {
 		if v.Directory.Slots.Removed(shard.ID) {

@@ -32,6 +32,11 @@ const (
 // Write stores the last time that a backup directory can restore. The zero time stands for none:
 // then the age keeps growing, or counts from now.
 func Write(dataDir string, m Mode, directory string, last time.Time) error {
+	if _, known := read(dataDir, m); !known { // the operator has ended the earlier backups
+		for path := range destinations(dataDir, m) {
+			_ = os.Remove(path) // otherwise the directory counts as stopped
+		}
+	}
 	return cmp.Or(writeDestination(dataDir, m, directory, last), writeMode(dataDir, m, last))
 }
 

@@ -101,3 +101,32 @@ func Slowest(dataDir string) Times {
 	}
 	return times
 }
+
+// Backup is a directory into which a node is backed up in one mode. Directory is empty if the
+// backup has not named it.
+type Backup struct {
+	Mode      Mode
+	Directory string
+}
+
+// ByDirectory returns the last time that each backup directory can restore. It leaves out a
+// directory that a single run has used long ago, if a later run has taken another one.
+func ByDirectory(dataDir string) map[Backup]time.Time {
+	all := map[Backup]time.Time{}
+	for m, last := range Read(dataDir) {
+		var latest destination
+		for _, d := range destinations(dataDir, m) {
+			if m == Follow || d.Pause > 0 || d.inUse() {
+				all[Backup{m, d.Directory}] = d.Last
+			}
+			if d.Last.After(latest.Last) {
+				latest = d
+			}
+		}
+		if latest.Directory == "" {
+			latest.Last = last
+		}
+		all[Backup{m, latest.Directory}] = latest.Last
+	}
+	return all
+}

@@ -1,7 +1,9 @@
 package backupage
 
 import (
+	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"testing"
 	"testing/synctest"
@@ -68,5 +70,41 @@ func TestOldDirectoriesAreForgotten(t *testing.T) {
 		if all := destinations(dir, Once); len(all) != 2 {
 			t.Error("the node knows", all)
 		}
+	})
+}
+
+func TestEachDirectoryHasAnAge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		follow := func(directory string) {
+			if err := Write(dir, Follow, directory, time.Now()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		want := func(ages map[Backup]time.Duration) {
+			t.Helper()
+			got := map[Backup]time.Duration{}
+			for b, last := range ByDirectory(dir) {
+				got[b] = time.Since(last)
+			}
+			if !maps.Equal(got, ages) {
+				t.Errorf("the ages are %v, want %v", got, ages)
+			}
+		}
+		backUp(t, dir, "/daily")
+		time.Sleep(day)
+		backUp(t, dir, "/daily")
+		backUp(t, dir, "/by-hand")
+		follow("/killed")
+		time.Sleep(5 * day)
+		backUp(t, dir, "/hourly")
+		follow("/alive")
+		want(map[Backup]time.Duration{{Once, "/daily"}: 5 * day, {Once, "/hourly"}: 0, {Follow, "/killed"}: 5 * day, {Follow, "/alive"}: 0})
+
+		if err := errors.Join(os.Remove(Once.path(dir)), os.Remove(Follow.path(dir))); err != nil {
+			t.Fatal(err)
+		}
+		follow("/alive")
+		want(map[Backup]time.Duration{{Follow, "/alive"}: 0})
 	})
 }
