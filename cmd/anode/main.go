@@ -9,14 +9,32 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anodekv/anode/cmd/anode/internal/crash"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
 	"github.com/anodekv/anode/cmd/internal/flagvalue"
 )
 
 func main() {
-	if err := execute(newRoot(), func(c *cobra.Command) string { return c.CommandPath() + " --help" }); err != nil {
+	crash.Abort()
+	root := newRoot()
+	if os.Getpid() == 1 && !runsServer(root) {
+		if code, err := crash.InChild(); err == nil {
+			os.Exit(code)
+		}
+	}
+	if err := execute(root, func(c *cobra.Command) string { return c.CommandPath() + " --help" }); err != nil {
 		os.Exit(exitCode(err))
 	}
+}
+
+// runsServer reports whether the command line starts a server. No exit code of a server is an
+// answer.
+func runsServer(root *cobra.Command) bool {
+	cmd, _, err := root.Find(os.Args[1:])
+	for err == nil && cmd.HasParent() && cmd.Parent() != root {
+		cmd = cmd.Parent()
+	}
+	return err == nil && slices.Contains([]string{"serve", "redis", "demo", "statefulset"}, cmd.Name())
 }
 
 // execute runs a command, and prints its error. help returns what shows the help of a command.
@@ -79,7 +97,10 @@ Exit codes:
   0  success
   1  failure
   2  the answer is no, for example because a key does not exist
-  3  outcome unknown: a change may have been made`,
+  3  outcome unknown: a change may have been made
+
+A crash ends with the signal SIGABRT, which shells report as 134. A change may
+have been made then, too.`,
 		Version: readBuild().String(),
 	}
 	root.SetVersionTemplate("anode {{.Version}}\n")
