@@ -197,6 +197,13 @@ func (c *call) load(bytes int) {
 	c.hold(2 * (bytes + itemBytes))
 }
 
+// foresee fails at once if n items of a size would exceed the limit of load.
+func (c *call) foresee(n int64, bytes int) {
+	if n > int64((maxLoadedBytes-c.loaded)/(bytes+itemBytes)) {
+		c.load(maxLoadedBytes)
+	}
+}
+
 func (c *call) put(key string, value []byte, e expiry) {
 	checkLength(int64(len(value)))
 	c.add(write{key: key, value: value, expiry: e, delete: e.past})

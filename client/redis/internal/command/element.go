@@ -202,7 +202,9 @@ func (o *collection) draw(n int64) (drawn []element) {
 	if o.Count <= 0 {
 		return nil
 	}
+	o.c.foresee(n, 0)
 	pool, used := o.sample(n), int64(0)
+	o.c.foresee(n, meanBytes(pool))
 	rand.Shuffle(len(pool), func(i, j int) { pool[i], pool[j] = pool[j], pool[i] })
 	for range n {
 		i := rand.Int64N(o.Count)
@@ -214,6 +216,13 @@ func (o *collection) draw(n int64) (drawn []element) {
 		drawn = append(drawn, pool[i])
 	}
 	return drawn
+}
+
+func meanBytes(elements []element) (sum int) {
+	for _, e := range elements {
+		sum += len(e.name) + len(e.value)
+	}
+	return sum / max(1, len(elements))
 }
 
 // randomElements is HRANDFIELD, SRANDMEMBER and ZRANDMEMBER.

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -312,4 +313,18 @@ func TestOneServerCleansUp(t *testing.T) {
 	}))
 	h.must(second.pass(t.Context()))
 	h.wantStored(0, 0)
+}
+
+func TestTooManyRandomElementsAreRefusedAtOnce(t *testing.T) {
+	h := start(t)
+	h.run("sadd s a", "hset h a 1", "zadd z 1 a")
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for _, line := range []string{"srandmember s -2000000000", "hrandfield h -2000000000 withvalues", "zrandmember z -2000000000"} {
+		h.want(line, "ERR the command reads more than*")
+	}
+	runtime.ReadMemStats(&after)
+	if bytes := after.TotalAlloc - before.TotalAlloc; bytes > 100<<20 {
+		t.Errorf("the refusals took %d bytes", bytes)
+	}
 }
