@@ -191,9 +191,9 @@ func summarizeTraffic(s *health.Replica) (out status.Traffic) {
 			}
 		}
 	}
-	for _, k := range s.Contended[:min(len(s.Contended), maxContended)] {
+	for _, k := range s.Contended { // see readableBy
 		out.Contended = append(out.Contended, status.Contended{
-			Key:       k.Key[:min(len(k.Key), maxContendedBytes)],
+			Key:       k.Key,
 			PerMinute: k.Count * uint64(60*wire.Second) / uint64(s.ContendedFor),
 		})
 	}
@@ -239,11 +239,17 @@ func (d *discovery) answerStatus(to wire.Addr, question *wire.Frame, proof wire.
 }
 
 // readableBy returns a copy of the replicas without the contended keys that a user may not read.
+// It cuts the keys only after that check, because a prefix can be longer.
 func readableBy(user *rights.Record, replicas []status.Replica) []status.Replica {
 	replicas = slices.Clone(replicas)
 	for i := range replicas {
 		t := &replicas[i].Traffic
 		t.Contended = slices.DeleteFunc(slices.Clone(t.Contended), func(c status.Contended) bool { return !user.MayRead(c.Key) })
+		t.Contended = t.Contended[:min(len(t.Contended), maxContended)]
+		for j := range t.Contended {
+			key := &t.Contended[j].Key
+			*key = (*key)[:min(len(*key), maxContendedBytes)]
+		}
 	}
 	return replicas
 }

@@ -14,6 +14,9 @@ import (
 // maxLoadRows bounds the busy keys in the status of a node, and its clients for each figure.
 const maxLoadRows = 12
 
+// maxBusyKeyBytes is how much of a busy key the status has.
+const maxBusyKeyBytes = 128
+
 // shardLoad is the load of one replica.
 type shardLoad struct {
 	shard uint32
@@ -29,7 +32,7 @@ func busyKeys(loads []shardLoad, viewer *rights.Record) (all []status.BusyKey) {
 	for _, s := range loads {
 		for _, k := range s.Keys {
 			if key := []byte(k.Key); viewer.MayRead(key) {
-				all = append(all, status.BusyKey{Key: key, Shard: s.shard, PerSecond: s.perSecond(k.Uses)})
+				all = append(all, status.BusyKey{Key: key[:min(len(key), maxBusyKeyBytes)], Shard: s.shard, PerSecond: s.perSecond(k.Uses)})
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -17,8 +18,8 @@ const (
 	callsPerSample, keysPerSample, bytesPerSample = 32, 32, 8192
 	// maxRows bounds each table. A frequent client is sampled before that is full.
 	maxRows = 512
-	// maxKeyBytes is how much of a key counts.
-	maxKeyBytes = 128
+	// maxKeyBytes is how much of a key counts. It is enough to tell who may read the key.
+	maxKeyBytes = rights.MaxPrefixBytes
 	// leastSamples tells a busy key from one that was sampled by chance.
 	leastSamples = 4
 )
