@@ -121,18 +121,45 @@ func (s *shell) limited() (context.Context, context.CancelFunc) {
 
 // runAll runs the commands of a file or pipe until one fails.
 func (s *shell) runAll(in io.Reader) error {
-	lines := bufio.NewScanner(input.NewTextReader(in))
-	lines.Buffer(nil, maxScript)
-	// After an error of the input, the scanner still returns the part of a line that it has.
-	for number := 1; lines.Scan() && lines.Err() == nil; number++ {
-		switch err := s.run(lines.Text()); {
+	defer collectEarly()()
+	lines := bufio.NewReader(input.NewTextReader(in))
+	for number := 1; ; number++ {
+		line, err := nextLine(lines)
+		if errors.Is(err, io.EOF) {
+			return s.unfinished()
+		}
+		if err != nil {
+			return errors.Join(fmt.Errorf("line %d: %w", number, err), s.unfinished())
+		}
+		switch err := s.run(line); {
 		case errors.Is(err, errExit):
 			return s.unfinished()
 		case err != nil:
 			return fmt.Errorf("line %d: %w; the rest is not run", number, err)
 		}
 	}
-	return errors.Join(lines.Err(), s.unfinished())
+}
+
+// nextLine returns a line without its end, or [io.EOF] if none is left. It never returns the part
+// of a line that was read before an error.
+func nextLine(in *bufio.Reader) (string, error) {
+	var line strings.Builder
+	for {
+		part, err := in.ReadSlice('\n')
+		if line.Len()+len(part) > maxScript {
+			return "", fmt.Errorf("the line is too long: the limit is %d bytes", maxScript)
+		}
+		if line.Len() > maxScript/64 {
+			line.Grow(maxScript - line.Len()) // so that a long line is not copied again
+		}
+		line.Write(part)
+		switch {
+		case err == nil, errors.Is(err, io.EOF) && line.Len() > 0:
+			return strings.TrimSuffix(strings.TrimSuffix(line.String(), "\n"), "\r"), nil
+		case !errors.Is(err, bufio.ErrBufferFull):
+			return "", err
+		}
+	}
 }
 
 // unfinished returns an error if a transaction is open.
@@ -210,9 +237,9 @@ func (s *shell) unknown(name string) error {
 	case slices.Contains(statement.Verbs, name):
 		return fmt.Errorf("%s works only inside a transaction: enter 'begin' first", name)
 	case meant != "":
-		return fmt.Errorf("unknown command %q: do you mean '%s'?", name, meant)
+		return fmt.Errorf("unknown command %.64q: do you mean '%s'?", name, meant)
 	}
-	return fmt.Errorf("unknown command %q: enter 'help' to see the commands", name)
+	return fmt.Errorf("unknown command %.64q: enter 'help' to see the commands", name)
 }
 
 // worksOutside reports whether a command works outside of transactions, besides those of the shell.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"golang.org/x/term"
 
@@ -21,6 +22,8 @@ const (
 	// returns.
 	completionTime = time.Second
 	maxCompletions = 40
+	// fullLine is the length from which on package term drops further characters.
+	fullLine = 4096
 )
 
 // interact reads lines from the terminal until the user leaves.
@@ -39,6 +42,8 @@ func (s *shell) interact() error {
 	for {
 		line, err := s.readLine(t)
 		switch {
+		case utf8.RuneCountInString(line) >= fullLine:
+			err = s.fail(fmt.Errorf("the line is too long, and was not run: the limit on a terminal is %d characters; send longer ones through a pipe", fullLine-1))
 		case err == nil, errors.Is(err, term.ErrPasteIndicator):
 			err = s.run(line)
 		case errors.Is(err, io.EOF):

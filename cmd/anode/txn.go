@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime/debug"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -94,19 +95,28 @@ func printResults(results []statement.Result, output string) error {
 
 const attemptsUsage = "give up a transaction after this `number` of tries; 0 is no limit"
 
+// collectEarly keeps the garbage beside a large text small, until the result is called.
+func collectEarly() (end func()) {
+	before := debug.SetGCPercent(20)
+	return func() { debug.SetGCPercent(before) }
+}
+
 // readStatements parses the arguments, one line each, or standard input if there are none.
 func readStatements(args []string, in io.Reader) (statement.List, error) {
 	text, source := strings.Join(args, "\n"), "arguments"
 	if len(args) == 0 || text == "-" {
 		source = "standard input"
-		b, err := io.ReadAll(io.LimitReader(input.NewTextReader(in), maxScript+1))
+		defer collectEarly()()
+		var b strings.Builder
+		b.Grow(maxScript + 1) // it takes memory only as it is filled, and is never copied
+		n, err := io.Copy(&b, io.LimitReader(input.NewTextReader(in), maxScript+1))
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("read standard input: %w", err)
-		case len(b) > maxScript:
+		case n > maxScript:
 			return nil, fmt.Errorf("standard input is too large for one transaction: the limit is %d bytes", maxScript)
 		}
-		text = string(b)
+		text = b.String()
 	}
 	statements, err := statement.Parse(text)
 	switch {

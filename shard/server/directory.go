@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/anodekv/anode/internal/base/fsync"
 	"github.com/anodekv/anode/internal/base/hosts"
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/shard/gossip"
 	"github.com/anodekv/anode/internal/shard/hosting"
@@ -120,7 +120,7 @@ func (f *facts) awaitOthers(ctx context.Context) {
 // other nodes make up for a file that cannot be read.
 func (f *facts) load() (file directory.File, found bool) {
 	if f.data != nil {
-		b, err := os.ReadFile(filepath.Join(f.data.path, directory.FileName))
+		b, err := input.ReadFile(filepath.Join(f.data.path, directory.FileName), directory.MaxFileBytes)
 		if err == nil {
 			if file, err = directory.Decode(b); err == nil {
 				return file, true

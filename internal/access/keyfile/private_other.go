@@ -2,7 +2,11 @@
 
 package keyfile
 
-import "os"
+import (
+	"os"
+
+	"github.com/anodekv/anode/internal/base/input"
+)
 
 // readPrivate reads a file. Its mode does not say here who else may read it.
-func readPrivate(path string) ([]byte, error) { return os.ReadFile(path) }
+func readPrivate(path string) ([]byte, error) { return input.ReadFile(path, input.SmallFile) }

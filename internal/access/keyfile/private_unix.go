@@ -4,9 +4,10 @@ package keyfile
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"syscall"
+
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 // readPrivate reads a file, and fails if other users can read or change it. The file's group may
@@ -30,5 +31,5 @@ func readPrivate(path string) ([]byte, error) {
 	if stat, ok := info.Sys().(*syscall.Stat_t); ok && self != 0 && stat.Uid != 0 && int(stat.Uid) != self {
 		return nil, fmt.Errorf("%s belongs to user %d, who could change the keys: run chown %d %[1]s", path, stat.Uid, self)
 	}
-	return io.ReadAll(f)
+	return input.ReadOpenFile(f, input.SmallFile)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 // Mode is how a backup runs. Each has a file, so that a backup by hand does not hide a service.
@@ -90,7 +91,7 @@ func Read(dataDir string) Times {
 
 // read returns the zero time for a damaged file, which therefore raises the alert.
 func read(dataDir string, m Mode) (last time.Time, known bool) {
-	b, err := os.ReadFile(m.path(dataDir))
+	b, err := input.ReadFile(m.path(dataDir), input.SmallFile)
 	last, _ = time.Parse(time.RFC3339, strings.TrimSpace(string(b)))
 	return last, err == nil
 }

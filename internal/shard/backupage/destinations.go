@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 // A node may have several backups of one mode, such as an hourly and a daily one. The file of the
@@ -57,7 +58,7 @@ func writeDestination(dataDir string, m Mode, directory string, last time.Time) 
 }
 
 func readDestination(path string) (d destination, known bool) {
-	text, err := os.ReadFile(path)
+	text, err := input.ReadFile(path, input.SmallFile)
 	if err == nil {
 		err = json.Unmarshal(text, &d)
 	}

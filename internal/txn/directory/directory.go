@@ -199,6 +199,9 @@ func (d *Directory) EarlierDigest() uint64 {
 // FileName is the name of the file in a data directory.
 const FileName = "directory"
 
+// MaxFileBytes is far more than that file takes in the largest cluster.
+const MaxFileBytes = 16 << 20
+
 // File is what a node stores.
 type File struct {
 	// Disk is the ID of the node's data directory, a random number.

@@ -20,8 +20,10 @@ import (
 const (
 	// timeout limits one request. A node answers earlier, even if one of its replicas does not.
 	timeout = 15 * time.Second
-	// maxBody limits a response. The status of a node with the most shards takes a tenth of it.
-	maxBody = 64 << 20
+	// maxBody limits a response. The status of a node with the most shards takes a fifth of it.
+	maxBody = 32 << 20
+	// maxListItems limits each list in a response. A decoded item can take kilobytes.
+	maxListItems = 1 << 14
 )
 
 // Client calls the admin endpoint of one node.
@@ -127,10 +129,35 @@ func (c *Client) do(ctx context.Context, method, path string, request any) (answ
 		return nil, nil, c.unreachable(err)
 	}
 	defer response.Body.Close()
-	if body, err = io.ReadAll(io.LimitReader(response.Body, maxBody)); err != nil {
+	if body, err = io.ReadAll(io.LimitReader(response.Body, maxBody+1)); err != nil {
 		return nil, nil, c.unreachable(err)
 	}
+	if len(body) > maxBody || hasLongList(body) {
+		return nil, nil, fmt.Errorf("the answer is too large, the limit is %d bytes and %d items in a list: %w", maxBody, maxListItems, c.noNode())
+	}
 	return response, body, nil
+}
+
+// hasLongList reports whether a list or an object in some JSON exceeds maxListItems.
+func hasLongList(body []byte) bool {
+	items := []int{0} // of the open lists and objects
+	for d := json.NewDecoder(bytes.NewReader(body)); len(items) < maxListItems; {
+		token, err := d.Token()
+		if err != nil {
+			return false
+		}
+		last := len(items) - 1
+		if items[last]++; items[last] > maxListItems {
+			break
+		}
+		switch token {
+		case json.Delim('['), json.Delim('{'):
+			items = append(items, 0)
+		case json.Delim(']'), json.Delim('}'):
+			items = items[:last]
+		}
+	}
+	return true
 }
 
 func (c *Client) unreachable(err error) error {

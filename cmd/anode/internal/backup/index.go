@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"hash/crc32"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 // indexFile has the index of a journal's backup, in its directory: a checksum, and JSON. Another
@@ -26,8 +26,11 @@ type index struct {
 	Unloadable map[uint64]string
 }
 
+// maxIndexBytes bounds the file. Without it, the journal is read again.
+const maxIndexBytes = 16 << 20
+
 func readIndex(dir string) (x index) {
-	b, err := os.ReadFile(filepath.Join(dir, indexFile))
+	b, err := input.ReadFile(filepath.Join(dir, indexFile), maxIndexBytes)
 	if err != nil || len(b) < crc32.Size {
 		return index{}
 	}

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -101,7 +101,7 @@ var ErrNoBackup = errors.New("there is no backup")
 
 func readInfo(dir string) (i info, err error) {
 	path := filepath.Join(dir, infoFile)
-	b, err := os.ReadFile(path)
+	b, err := input.ReadFile(path, input.SmallFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return i, fmt.Errorf("%w in %s", ErrNoBackup, dir)
 	}
@@ -113,6 +113,9 @@ func readInfo(dir string) (i info, err error) {
 	}
 	if i.Version > reshardedVersion || i.Map > topology.MapVersion {
 		return i, isNewer(path)
+	}
+	if i.Shards > topology.Slots {
+		return i, fmt.Errorf("%s is damaged: it has %d shards, and the limit is %d", path, i.Shards, topology.Slots)
 	}
 	return i, nil
 }

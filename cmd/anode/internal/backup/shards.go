@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/shard/journal"
@@ -32,7 +32,7 @@ func readLayout(node *server.Config) (layout, error) {
 	top := node.Topology
 	l := layout{top: top, known: info{Version: firstVersion, origin: origin{Cluster: top.Cluster, Shards: top.Map.Shards, Map: top.Map.Version}}}
 	path := filepath.Join(node.DataDir, directory.FileName)
-	b, err := os.ReadFile(path)
+	b, err := input.ReadFile(path, directory.MaxFileBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return l, nil
 	}

@@ -106,8 +106,11 @@ func (m mistakes) Error() string {
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d mistakes", len(m))
-	for _, err := range m {
-		b.WriteString("\n  " + err.Error())
+	for _, err := range m[:min(len(m), maxMistakes)] {
+		fmt.Fprintf(&b, "\n  %v", err)
+	}
+	if len(m) > maxMistakes {
+		fmt.Fprintf(&b, "\n  and %d more", len(m)-maxMistakes)
 	}
 	return b.String()
 }

@@ -81,8 +81,15 @@ func exampleReplicas(hosts int) int {
 
 // JSON returns the settings of a file as one line of JSON. A node can read that as well.
 func JSON(file string) (string, error) {
+	var document yaml.Node
+	if err := yaml.Unmarshal([]byte(file), &document); err != nil {
+		return "", err
+	}
+	if err := checkShape(&document); err != nil {
+		return "", err
+	}
 	var settings map[string]any
-	if err := yaml.Unmarshal([]byte(file), &settings); err != nil {
+	if err := document.Decode(&settings); err != nil {
 		return "", err
 	}
 	b, err := json.Marshal(settings)

@@ -2,7 +2,6 @@ package config
 
 import (
 	"cmp"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -30,7 +29,7 @@ func readStored(dataDir string) (directory.File, bool) {
 	if dataDir == "" {
 		return directory.File{}, false
 	}
-	b, err := os.ReadFile(filepath.Join(dataDir, directory.FileName))
+	b, err := input.ReadFile(filepath.Join(dataDir, directory.FileName), directory.MaxFileBytes)
 	if err != nil {
 		return directory.File{}, false
 	}

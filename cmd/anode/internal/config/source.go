@@ -41,11 +41,14 @@ func newSource(path string, flags map[string]string, known []string) (*source, e
 	name, err := input.Path(path)
 	var b []byte
 	if err == nil {
-		b, err = os.ReadFile(name)
+		b, err = input.ReadFile(name, input.SmallFile)
 	}
 	var root *yaml.Node
 	if err == nil {
 		root, err = s.parse(b)
+	}
+	if err == nil {
+		err = checkShape(root)
 	}
 	if err == nil {
 		s.dropExampleKeyFile(root)

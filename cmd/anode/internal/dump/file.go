@@ -1,10 +1,12 @@
 package dump
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
 	"os"
 )
@@ -42,7 +44,7 @@ func saveStream(name string, stream *os.File) (*File, error) {
 	f, err := os.CreateTemp("", "anode-restore-*.dump")
 	if err == nil {
 		if err = os.Remove(f.Name()); err == nil {
-			_, err = io.Copy(f, stream)
+			err = copyDump(f, stream)
 		}
 		if err == nil {
 			return &File{name, f}, nil
@@ -51,6 +53,20 @@ func saveStream(name string, stream *os.File) (*File, error) {
 	}
 	return nil, fmt.Errorf("save %s, to check it before the restore: %w; nothing was written\n"+
 		"Hint: set TMPDIR to a directory with room for the dump", describe(name), err)
+}
+
+// copyDump copies a stream until it ends, or turns out to be no dump. That one may never end.
+// [File.Verify] then finds what is wrong with it.
+func copyDump(to io.Writer, stream io.Reader) error {
+	in := bufio.NewReader(io.TeeReader(stream, to))
+	_, err := in.Peek(identifyBytes)
+	if err == nil {
+		_, err = Verify(in)
+	}
+	if _, ofFile := errors.AsType[*fs.PathError](err); ofFile {
+		return err
+	}
+	return nil
 }
 
 func describe(name string) string {

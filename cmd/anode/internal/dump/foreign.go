@@ -27,9 +27,12 @@ var foreignFiles = []struct {
 	{0, "dumped: ", "has only the summary that 'anode dump FILE' prints: the dump is in FILE"},
 }
 
+// identifyBytes is how much of a file shows its kind.
+const identifyBytes = 512
+
 // identify returns an error that says what a file is, if it is of a known kind and no dump.
 func identify(f io.ReaderAt) error {
-	head, err := io.ReadAll(io.NewSectionReader(f, 0, 512))
+	head, err := io.ReadAll(io.NewSectionReader(f, 0, identifyBytes))
 	if err != nil {
 		return err
 	}

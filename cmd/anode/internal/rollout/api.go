@@ -7,10 +7,12 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 const requestTime = 15 * time.Second
@@ -24,11 +26,11 @@ type API struct {
 // NewAPI returns a client of the server at host:port. account is a directory with the files of a
 // service account: ca.crt, namespace and token.
 func NewAPI(addr, account string) (*API, error) {
-	namespace, err := os.ReadFile(filepath.Join(account, "namespace"))
+	namespace, err := input.ReadFile(filepath.Join(account, "namespace"), input.SmallFile)
 	if err != nil {
 		return nil, err
 	}
-	authority, err := os.ReadFile(filepath.Join(account, "ca.crt"))
+	authority, err := input.ReadFile(filepath.Join(account, "ca.crt"), input.SmallFile)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +114,7 @@ func (e *statusError) Error() string {
 }
 
 func (a *API) call(ctx context.Context, method, group, resource string, body []byte, result any) error {
-	token, err := os.ReadFile(filepath.Join(a.account, "token")) // the kubelet renews it
+	token, err := input.ReadFile(filepath.Join(a.account, "token"), input.SmallFile) // the kubelet renews it
 	if err != nil {
 		return err
 	}
@@ -130,8 +132,11 @@ func (a *API) call(ctx context.Context, method, group, resource string, body []b
 	defer resp.Body.Close()
 	if resp.StatusCode >= http.StatusMultipleChoices {
 		refusal := &statusError{resp.StatusCode, http.StatusText(resp.StatusCode)}
-		_ = json.NewDecoder(resp.Body).Decode(refusal) // a proxy may send no JSON
+		_ = json.NewDecoder(io.LimitReader(resp.Body, maxAnswerBytes)).Decode(refusal) // a proxy may send no JSON
 		return refusal
 	}
-	return json.NewDecoder(resp.Body).Decode(result)
+	return json.NewDecoder(io.LimitReader(resp.Body, maxAnswerBytes)).Decode(result)
 }
+
+// maxAnswerBytes is more than any object of Kubernetes takes.
+const maxAnswerBytes = 16 << 20

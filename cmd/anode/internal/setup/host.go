@@ -56,7 +56,7 @@ type Host struct {
 // returns the fewest that give each host a replica: more only help a leader whose core is full.
 func (h *Host) DefaultShards(dir string) int {
 	var present struct{ Shards int }
-	text, _ := os.ReadFile(filepath.Join(dir, "anode.yaml")) // Write reports a file that is wrong
+	text, _ := input.ReadFile(filepath.Join(dir, "anode.yaml"), input.SmallFile) // Write reports a file that is wrong
 	if settings, err := config.JSON(string(text)); err == nil && json.Unmarshal([]byte(settings), &present) == nil && present.Shards > 0 {
 		return present.Shards
 	}
@@ -72,11 +72,13 @@ func (h *Host) Write(ctx context.Context, dir string, group int) (newKeys bool, 
 		return false, err
 	}
 	file, keys := filepath.Join(dir, "anode.yaml"), filepath.Join(dir, "keys")
-	if present, err := os.ReadFile(file); err == nil && sameSettings(string(present), text) {
+	if present, err := input.ReadFile(file, input.SmallFile); err == nil && sameSettings(string(present), text) {
 		text = string(present)
 	} else if err == nil {
 		return false, fmt.Errorf("%s exists, and has other settings\nHint: edit it, or delete it and repeat the command. "+
 			"If the node runs already, it then needs 'systemctl restart --no-block anode'", file)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return false, err
 	}
 	if err := os.Mkdir(dir, 0o700); err == nil {
 		_ = os.Chmod(dir, 0o755) // whatever the umask is; the owner may

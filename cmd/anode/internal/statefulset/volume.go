@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/internal/base/opendir"
 	"github.com/anodekv/anode/internal/txn/directory"
 )
@@ -51,7 +52,7 @@ func Reuse(dataDir string) (aside string, err error) {
 // left all shards. A pod ends between the two, and so does not hear of its removal. If the file
 // cannot be read, the node reports that.
 func retired(dataDir string) bool {
-	b, err := os.ReadFile(filepath.Join(dataDir, directory.FileName))
+	b, err := input.ReadFile(filepath.Join(dataDir, directory.FileName), directory.MaxFileBytes)
 	if err != nil {
 		return false
 	}

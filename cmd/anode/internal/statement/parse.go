@@ -34,29 +34,41 @@ func Nearest(word string, known []string) string {
 	return words.Nearest(word, known)
 }
 
-// Parse parses statements. It returns an [*Error] for the first mistake.
+// Parse parses statements. It returns an [*Error] for the first mistake, or if they exceed the
+// limits of a transaction.
 func Parse(text string) ([]Statement, error) {
+	total := size{values: map[string]int{}}
+	if err := parseEach(text, total.add); err != nil || total.statements == 0 {
+		return nil, err
+	}
+	out := make([]Statement, 0, total.statements)
+	err := parseEach(text, func(s *Statement) error {
+		out = append(out, *s)
+		return nil
+	})
+	return out, err
+}
+
+func parseEach(text string, use func(*Statement) error) error {
 	s := scanner{rest: text, at: Position{1, 1}}
-	var out []Statement
-	for {
+	for ; ; s.words = 0 {
 		line, err := s.next()
-		if err != nil {
-			return nil, err
-		}
-		if len(line) == 0 {
-			return out, nil
+		if err != nil || len(line) == 0 {
+			return err
 		}
 		if line, err = withoutFlags(line); err != nil {
-			return nil, err
+			return err
 		}
 		one, err := parse(line)
 		if e := new(Error); errors.As(err, &e) && s.tag != "" {
-			e.Why += fmt.Sprintf("; %s begins a comment, unless it is in quotes", s.tag)
+			e.Why += fmt.Sprintf("; %.64s begins a comment, unless it is in quotes", s.tag)
+		}
+		if err == nil {
+			err = use(&one)
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
-		out = append(out, one)
 	}
 }
 
@@ -76,7 +88,7 @@ func withoutFlags(line []word) ([]word, error) {
 		case w.text == "--ttl" && i == 2 && strings.EqualFold(line[0].text, string(Put)):
 		case isFlag(w.text):
 			return nil, mistake(w.at,
-				"unknown flag %s: if it is a key or a value, write it in quotes or after --", w.text)
+				"unknown flag %.64s: if it is a key or a value, write it in quotes or after --", w.text)
 		}
 	}
 	return line, nil
@@ -93,10 +105,10 @@ func parse(line []word) (Statement, error) {
 	how, known := usage[s.Verb]
 	if !known {
 		if meant := Nearest(string(s.Verb), Verbs); meant != "" {
-			return s, mistake(s.At, "unknown statement %s: do you mean %q?", Quote(line[0].text), meant)
+			return s, mistake(s.At, "unknown statement %s: do you mean %q?", shown(line[0].text), meant)
 		}
 		return s, mistake(s.At, "unknown statement %s: must be one of %s",
-			Quote(line[0].text), strings.Join(Verbs, ", "))
+			shown(line[0].text), strings.Join(Verbs, ", "))
 	}
 	if s.Verb == Scan && (len(line) == 1 || isLimit(line[1])) { // of all keys, as in `anode scan`
 		line = slices.Insert(slices.Clone(line), 1, word{quoted: true, at: s.At})
@@ -116,7 +128,7 @@ func parse(line []word) (Statement, error) {
 	case err != nil:
 		return s, err
 	case len(rest) > 0:
-		return s, mistake(rest[0].at, "unexpected word %s: write %s; words with spaces need double quotes", Quote(rest[0].text), how)
+		return s, mistake(rest[0].at, "unexpected word %s: write %s; words with spaces need double quotes", shown(rest[0].text), how)
 	}
 	return s, nil
 }
@@ -141,9 +153,9 @@ func putTTL(s *Statement, line []word) ([]word, error) {
 		return nil, mistake(line[0].at, "ttl has no time: write one such as 30s or 12h")
 	}
 	if s.TTL, err = input.Duration(line[1].text); err != nil {
-		return nil, mistake(line[1].at, "the ttl is %s: must be a positive time; %v", Quote(line[1].text), err)
+		return nil, mistake(line[1].at, "the ttl is %s: must be a positive time; %v", shown(line[1].text), err)
 	} else if s.TTL <= 0 {
-		return nil, mistake(line[1].at, "the ttl is %s: must be a positive time such as 30s or 12h", Quote(line[1].text))
+		return nil, mistake(line[1].at, "the ttl is %s: must be a positive time such as 30s or 12h", shown(line[1].text))
 	}
 	return line[2:], nil
 }
@@ -153,7 +165,7 @@ func addNumber(s *Statement, line []word) (_ []word, err error) {
 		return nil, mistake(s.At, "add has no number: write %s", usage[Add])
 	}
 	if s.Number, err = input.Int(line[0].text); err != nil {
-		return nil, mistake(line[0].at, "%s is not an integer of 64 bits: %v", Quote(line[0].text), err)
+		return nil, mistake(line[0].at, "%s is not an integer of 64 bits: %v", shown(line[0].text), err)
 	}
 	return line[1:], nil
 }
@@ -170,7 +182,7 @@ func checkTest(s *Statement, line []word) ([]word, error) {
 		s.Test = Equal
 	case Equal, Differs:
 	default:
-		return nil, mistake(line[0].at, "unknown condition %s: write %s", Quote(line[0].text), usage[Check])
+		return nil, mistake(line[0].at, "unknown condition %s: write %s", shown(line[0].text), usage[Check])
 	}
 	if len(line) == 1 {
 		return nil, mistake(line[0].at, `%s has no value: write it after the operator, "" for an empty one`, s.Test)
@@ -193,7 +205,7 @@ func scanLimit(s *Statement, line []word) (_ []word, err error) {
 		return nil, mistake(line[0].at, "limit has no number: write %s", usage[Scan])
 	}
 	if s.Number, err = input.Int(line[1].text); err != nil || s.Number < 1 || s.Number > math.MaxInt32 {
-		return nil, mistake(line[1].at, "the limit is %s: must be an integer above 0", Quote(line[1].text))
+		return nil, mistake(line[1].at, "the limit is %s: must be an integer above 0", shown(line[1].text))
 	}
 	return line[2:], nil
 }

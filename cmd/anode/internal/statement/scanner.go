@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/txn"
 )
 
 // word is one word of a text.
@@ -22,6 +23,8 @@ type scanner struct {
 	at   Position
 	// tag is the comment of the last statement if it looks like a word, as #fff does.
 	tag string
+	// words counts those that the caller keeps: of the statement, or of a line in the shell.
+	words int
 }
 
 // Command is the words of a command of `anode shell`.
@@ -87,7 +90,10 @@ func (s *scanner) next() ([]word, error) {
 			}
 		case r == '#':
 			if text := s.comment(); len(words) > 0 {
-				s.tag = strings.TrimSuffix(strings.Fields(text)[0], "#")
+				if end := strings.IndexFunc(text, unicode.IsSpace); end >= 0 {
+					text = text[:end]
+				}
+				s.tag = strings.TrimSuffix(text, "#")
 			}
 		case unicode.IsSpace(r), len(words) == 0 && strings.HasPrefix(s.rest, input.ByteOrderMark):
 			s.advance(size)
@@ -95,6 +101,12 @@ func (s *scanner) next() ([]word, error) {
 			w, err := s.word()
 			if err != nil {
 				return nil, err
+			}
+			if len(w.text) > txn.MaxValueBytes {
+				return nil, wordTooLarge(w.at)
+			}
+			if s.words++; s.words > maxWords {
+				return nil, tooManyWords(w.at)
 			}
 			if last := len(words) - 1; last > 0 && !words[last].quoted && strings.HasSuffix(words[last].text, `\`) &&
 				strings.EqualFold(words[0].text, string(Delete)) { // it would delete two other keys
@@ -178,6 +190,9 @@ func (s *scanner) singleQuoted() (text string, size int, err error) {
 func (s *scanner) doubleQuoted() (text string, size int, err error) {
 	var b []byte
 	for rest := s.rest[1:]; rest != "" && rest[0] != '\n'; {
+		if len(b) > txn.MaxValueBytes {
+			return "", 0, wordTooLarge(s.at)
+		}
 		switch rest[0] {
 		case '"':
 			return string(b), len(s.rest) - len(rest) + 1, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/anodekv/anode/internal/access/keyfile"
 	"github.com/anodekv/anode/internal/access/login"
 	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -44,7 +45,7 @@ func NewCredentialFile(path string) (*CredentialFile, error) {
 		f.secret, f.resumed = keys.Client, true
 	}
 	if _, err := os.Lstat(path); err == nil {
-		if text, _ := os.ReadFile(path); !f.resumed || string(text) != f.text() {
+		if text, _ := input.ReadFile(path, input.SmallFile); !f.resumed || string(text) != f.text() {
 			return nil, fmt.Errorf("%s exists, and is never overwritten: choose another --out", path)
 		}
 		f.finished = true

@@ -85,13 +85,16 @@ func ReadList(in io.Reader) (all []rights.Record, err error) {
 		if err == nil && seen[r.ID] > 0 {
 			err = fmt.Errorf("credential %v is in line %d already: remove one", r.ID, seen[r.ID])
 		}
+		if len(all) == rights.MaxRecords {
+			err = fmt.Errorf("too many credentials: the limit is %d", rights.MaxRecords)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", n, err)
 		}
 		all, seen[r.ID] = append(all, r), n
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return nil, fmt.Errorf("a line is too long: %w", errNoRecord)
+		return nil, fmt.Errorf("a line is too long, the limit is %d bytes: %w", bufio.MaxScanTokenSize, errNoRecord)
 	}
 	return all, lines.Err()
 }

@@ -8,6 +8,9 @@ func Nearest(key string, known []string) (best string) {
 	fewest := 1 + min(3, len(key)/2)
 	key = strings.ReplaceAll(key, "_", "-")
 	for _, word := range known {
+		if len(key)-len(word) >= fewest { // the key may have megabytes
+			continue
+		}
 		if n := edits(key, word); n < fewest {
 			best, fewest = word, n
 		}
