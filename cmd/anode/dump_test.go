@@ -11,7 +11,9 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/anodetest"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
+	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -232,5 +234,38 @@ func TestARedirectedDumpIsPrivate(t *testing.T) {
 		if info.Mode().Perm() != 0o600 || info.Size() == 0 {
 			t.Errorf("a file of mode %v has mode %v and %d bytes", mode, info.Mode(), info.Size())
 		}
+	}
+}
+
+func TestAKilledRestoreLeavesTheShardsClosed(t *testing.T) {
+	t.Parallel()
+	_, file := filled(t)
+	cluster := anodetest.Start(t)
+	s := sessionWith(t, cluster.Config())
+	kill := func(number uint64) { // it leaves what a restore leaves that is killed before its first write
+		db, err := client.Open(t.Context(), cluster.Config())
+		succeeds(t, err)
+		defer db.Close()
+		succeeds(t, link.Client(db).SetGate(t.Context(), number, true))
+	}
+	kill(1)
+	await(t, "the status says what to do", func() bool {
+		got := s.do("", "status")
+		return got.exit == 1 && strings.Contains(got.out, "anode restore --abandon") && strings.Contains(got.errs, "closed by a restore")
+	})
+	s.want(1, "", "a restore has begun and not ended", "get", "k")
+	s.want(1, "", "with --resume", "restore", file)
+	s.want(1, "", "takes no file", "restore", "--abandon", file)
+	s.want(0, "abandoned: the shards serve the keys that the restore has written\n", "", "restore", "--abandon")
+	s.want(0, "unchanged: no restore has closed a shard\n", "", "restore", "--abandon")
+	s.want(0, "0\n", "", "count")
+
+	kill(2)
+	var n counts
+	if s.json(&n, "restore", "--resume", file); n.Written != 1001 {
+		t.Errorf("%+v", n)
+	}
+	if got := s.do("", "status"); got.exit != 0 {
+		t.Errorf("status after the end: %+v", got)
 	}
 }

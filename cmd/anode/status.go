@@ -160,7 +160,9 @@ func settledReports(ctx context.Context, m *client.Monitor) (client.ClusterStatu
 // predates reports whether a node tells of its start, or of another passing problem, in a report
 // that has more than some age. A write may have succeeded since, and the status must not deny that.
 func predates(s *client.ClusterStatus, age time.Duration) bool {
-	passes := func(p status.Problem) bool { return p.Severity == string(admin.Passing) }
+	passes := func(p status.Problem) bool {
+		return p.Severity == string(admin.Passing) || p.Cause == string(admin.CauseRestoring)
+	}
 	return slices.ContainsFunc(s.Nodes, func(n client.NodeStatus) bool {
 		return n.Node != nil && time.Duration(n.Age) > age && (n.Starting || slices.ContainsFunc(n.Problems, passes))
 	})

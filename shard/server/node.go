@@ -81,7 +81,7 @@ func newNode(cfg Config, data *dataDir) *Node {
 	n.journals = journals{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, secrets: n.secrets, beat: n.startedAt,
 		loads: process.NewLoads(n.memory, cfg.OwnProcess), due: make(chan struct{}, 1), turns: checkpointTurns()}
 	n.files = fileWatch{cfg: &n.cfg, data: data, hosted: &n.hosted, problems: &n.problems, asked: make(chan chan bool)}
-	n.status = reporter{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, audit: n.audit, started: make(chan struct{})}
+	n.status = reporter{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, audit: n.audit, started: make(chan struct{}), outdated: make(chan struct{}, 1)}
 	n.status.summary.Store(&summary{at: time.Now(), Node: status.Node{Name: cfg.Name, Starting: true}})
 	return n
 }

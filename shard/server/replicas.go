@@ -214,6 +214,7 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 		RecoverAfter: wire.Duration(n.cfg.RecoverAfter), SessionTimeout: wire.Duration(n.cfg.SessionTimeout), History: n.cfg.history(),
 		Directory: func() *directory.Directory { return &n.view().Directory }, Publish: n.facts.publish,
 		Early: n.earlyCommits.Load, Users: &n.users, Audit: func(e rights.Event) { n.auditEvent(id, &e) },
+		GateChanged: n.status.refresh,
 	})
 	if s.journal != nil {
 		engine.SetJournal(s.journal.HasState)

@@ -44,6 +44,8 @@ type reporter struct {
 	audit  *audit.Log
 	// started is closed when [Start] returns.
 	started chan struct{}
+	// outdated has a value if the status must not wait for the next tick.
+	outdated chan struct{}
 
 	summary      atomic.Pointer[summary] // the latest status for clients
 	disk         diskFacts
@@ -70,7 +72,7 @@ func (r *reporter) watch(run context.Context, examine func(context.Context) (*he
 	}
 	log, tick := health.NewLog(r.cfg.Log), time.Tick(watchEvery)
 	look() // clients may ask at once; the log waits for the first tick
-	for wait.For(run, tick) {
+	for r.awaitLook(run, tick) {
 		r.clearClients.expire(time.Now())
 		r.oldClients.expire(time.Now())
 		state, problems := look()
@@ -80,6 +82,24 @@ func (r *reporter) watch(run context.Context, examine func(context.Context) (*he
 		r.logLosses(state.Replicas)
 		log.Changes(time.Now(), state, problems)
 	}
+}
+
+// refresh asks for a new status at once. It does not block.
+func (r *reporter) refresh() {
+	select {
+	case r.outdated <- struct{}{}:
+	default:
+	}
+}
+
+// awaitLook waits until a new status is due. It returns false when the node stops.
+func (r *reporter) awaitLook(run context.Context, tick <-chan time.Time) bool {
+	select {
+	case <-tick:
+	case <-r.outdated:
+	case <-run.Done():
+	}
+	return run.Err() == nil
 }
 
 // Report adds a problem. It lasts until [Node.Solved] is called for it. To report it again changes

@@ -49,6 +49,14 @@ func (r *read) needsGate() bool {
 	return len(r.keys) > 0 || r.work != nil || r.watch != nil
 }
 
+// followGate reports a change of the gate, by an entry or by a snapshot.
+func (l *Leader) followGate() {
+	before := l.gate
+	if l.gate = l.state.Gate(); l.gate != before && l.cfg.GateChanged != nil {
+		l.cfg.GateChanged()
+	}
+}
+
 // replyGate answers a [gate.Set]. No power loss may undo what the answer says.
 func (l *Leader) replyGate(to wire.Caller, nonce uint64) {
 	reply := gate.Reply{Nonce: nonce, Gate: l.state.Gate()}

@@ -69,6 +69,13 @@ var gateScenarios = []struct {
 		o.ends(func() { o.setGate(closedForEveryKey) })
 		o.addsNothing(func(m *txn.ReadRequest) { m.Restore = 1 })
 	}},
+	{"the node learns of a change at once", "", func(o *cachingShard) {
+		changes := 0
+		o.cfg.GateChanged = func() { changes++ }
+		o.setGate(closedForEveryKey)
+		o.setGate(closedForEveryKey)
+		o.expect("changes", changes, 1)
+	}},
 	{"a snapshot has the gate", "", func(o *cachingShard) {
 		o.setGate(closedForEveryKey)
 		o.expect("the gate", o.restored().s.Gate(), closedForEveryKey)

@@ -10,8 +10,9 @@ import (
 // Limits of a configuration file, far above what the largest cluster needs. The parser compares all
 // pairs of keys in a map, and aliases can multiply values.
 const (
-	maxValues  = 100_000
-	maxMapKeys = 1000
+	maxFileBytes = 512 << 10
+	maxValues    = 100_000
+	maxMapKeys   = 1000
 	// maxMistakes is how many mistakes a message lists.
 	maxMistakes = 20
 )

@@ -41,7 +41,7 @@ func newSource(path string, flags map[string]string, known []string) (*source, e
 	name, err := input.Path(path)
 	var b []byte
 	if err == nil {
-		b, err = input.ReadFile(name, input.SmallFile)
+		b, err = input.ReadFile(name, maxFileBytes)
 	}
 	var root *yaml.Node
 	if err == nil {
