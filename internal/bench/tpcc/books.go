@@ -86,7 +86,7 @@ func (c Company) check(ctx context.Context, db *client.Client, run int64, timeou
 }
 
 func idOf(key string) (k id) {
-	parts := strings.Split(key, "/")[2:]
+	parts := strings.Split(strings.TrimPrefix(key, Prefix), "/")[1:]
 	for i := range min(len(k), len(parts)-1) {
 		k[i], _ = strconv.ParseInt(strings.Trim(parts[i], "{}"), 10, 64) // a foreign key balances no account
 	}
