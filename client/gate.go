@@ -38,7 +38,7 @@ func (c linkedClient) SetGate(ctx context.Context, restore uint64, closed bool) 
 
 // atAllOwners calls do with the owners of all slots, until no slot has moved during a call. Slots
 // that move later take the gate of their source along.
-func (c *Client) atAllOwners(ctx context.Context, do func([]wire.GroupID) error) error {
+func (c linkedClient) atAllOwners(ctx context.Context, do func([]wire.GroupID) error) error {
 	const op = "restore"
 	return c.withLayout(ctx, op, func(l *slots.Layout) error {
 		groups, err := l.OwnersSince(slots.All(), math.MaxInt64)
@@ -54,7 +54,7 @@ func (c *Client) atAllOwners(ctx context.Context, do func([]wire.GroupID) error)
 }
 
 // setGates calls setGate for some shards at the same time.
-func (c *Client) setGates(ctx context.Context, groups []wire.GroupID, restore uint64, closed bool) ([]gate.Gate, error) {
+func (c linkedClient) setGates(ctx context.Context, groups []wire.GroupID, restore uint64, closed bool) ([]gate.Gate, error) {
 	gates, errs := make([]gate.Gate, len(groups)), make([]error, len(groups))
 	env.Each(c.env, len(groups), func(i int) {
 		gates[i], errs[i] = c.setGate(ctx, &conn.GateCall{Group: groups[i], Restore: restore, Closed: closed})
@@ -63,7 +63,7 @@ func (c *Client) setGates(ctx context.Context, groups []wire.GroupID, restore ui
 }
 
 // setGate changes the gate of one shard, and returns its state.
-func (c *Client) setGate(ctx context.Context, call *conn.GateCall) (gate.Gate, error) {
+func (c linkedClient) setGate(ctx context.Context, call *conn.GateCall) (gate.Gate, error) {
 	const op = "restore"
 	k := c.conn.NewCall(conn.Gate)
 	k.Gate = call

@@ -20,12 +20,7 @@ import (
 	"github.com/anodekv/anode/internal/access/rights"
 )
 
-func dumpCommand() *cobra.Command {
-	var incomplete, users bool
-	cmd := &cobra.Command{
-		Use:   "dump [FILE]",
-		Short: "Save all keys to a file",
-		Long: `Save all keys and values to a new file. Without FILE, or if it is "-", the dump
+const dumpHelp = `Save all keys and values to a new file. Without FILE, or if it is "-", the dump
 goes to standard output. 'anode restore' reads the dump.
 
 A dump is a snapshot read at the time at which it begins. It blocks no writes.
@@ -50,7 +45,14 @@ transactions over several shards can be torn. 'anode restore' then needs
 
 Exit codes:
   0  success
-  1  failure; there is no usable dump`,
+  1  failure; there is no usable dump`
+
+func dumpCommand() *cobra.Command {
+	var incomplete, users bool
+	cmd := &cobra.Command{
+		Use:   "dump [FILE]",
+		Short: "Save all keys to a file",
+		Long:  dumpHelp,
 		Example: `  anode dump monday.anode
   anode dump | zstd > monday.anode.zst`,
 		Args:              cobra.MaximumNArgs(1),

@@ -17,12 +17,7 @@ import (
 	"github.com/anodekv/anode/internal/base/input"
 )
 
-func restoreCommand() *cobra.Command {
-	var r restoreRun
-	cmd := &cobra.Command{
-		Use:   "restore FILE|DIR",
-		Short: "Restore a dump, or a backup as of any time",
-		Long: `Restore the keys of a dump into an empty cluster. The cluster may have another
+const restoreHelp = `Restore the keys of a dump into an empty cluster. The cluster may have another
 number of shards than the one that was dumped. The whole file is checked before
 the first write. With - as FILE, read standard input, by way of a file in
 $TMPDIR.
@@ -57,7 +52,14 @@ name. To find out, the restore reads all keys.
 
 Exit codes:
   0  success
-  1  failure; the message says whether keys were written, and how to continue`,
+  1  failure; the message says whether keys were written, and how to continue`
+
+func restoreCommand() *cobra.Command {
+	var r restoreRun
+	cmd := &cobra.Command{
+		Use:   "restore FILE|DIR",
+		Short: "Restore a dump, or a backup as of any time",
+		Long:  restoreHelp,
 		Example: `  anode restore --check monday.anode
   anode restore monday.anode
   zcat monday.anode.gz | anode restore -

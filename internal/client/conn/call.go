@@ -108,7 +108,7 @@ type UsersCall struct {
 	Set   []rights.Encoded
 }
 
-// GateCall has the arguments and results of [coordinator.Coordinator.SetGate].
+// GateCall has the arguments and results of [coordinator.SetGate].
 type GateCall struct {
 	Group         wire.GroupID
 	Restore       uint64

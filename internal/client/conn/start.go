@@ -112,7 +112,7 @@ func (c *Conn) start(now wire.Time, k *Call) {
 	case Users:
 		k.Users.start(now, k.token, c.coord.Coordinator)
 	case Gate:
-		k.Gate.Wanted = c.coord.SetGate(now, k.token, k.Gate.Group, k.Gate.Restore, k.Gate.Closed, &k.Gate.After)
+		k.Gate.Wanted = coordinator.SetGate(now, c.coord.Coordinator, k.token, k.Gate.Group, k.Gate.Restore, k.Gate.Closed, &k.Gate.After)
 	case Moment:
 		if k.Turn != nil {
 			c.coord.MomentInTurn(now, k.token, k.Scanned, k.Turn.Rank)

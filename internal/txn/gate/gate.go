@@ -1,9 +1,9 @@
 // Package gate has the replicated state with which a restore closes a shard to other clients, and
 // its messages.
 //
-// A restore reads the gates of all shards, and closes them with the next number. It sets the gate at
-// the owners of all slots, and then confirms that no slot has moved meanwhile. Slots that move later
-// take the gate of their source along. The restore opens the shards in the same way.
+// A restore reads the gates of all shards, and closes them with the next number. It sets the gate
+// at the owners of all slots, and then confirms that no slot has moved meanwhile. Slots that move
+// later take the gate of their source along. The restore opens the shards in the same way.
 package gate
 
 import (

@@ -13,6 +13,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 const (
@@ -208,7 +209,7 @@ func (s *source) load(out *move.Outgoing) move.Load {
 	state := s.State
 	return move.Load{
 		Source: state.Group(), Target: out.Target, Move: out.Number, Attempt: out.Attempt, Number: s.attempt.batches, Slots: out.Slots,
-		Released: out.Released, Time: cmp.Or(out.Time, state.Clock()), Watched: state.History().Watched(), Gate: state.Gate(),
+		Released: out.Released, Time: cmp.Or(out.Time, state.Clock()), Watched: state.History().Watched(), Gate: participant.GateOf(state),
 	}
 }
 

@@ -6,12 +6,12 @@ import (
 )
 
 // SetGate closes a shard to other clients for the restore with a number, or opens it. The number 0
-// changes nothing. With [ResultValues], after has the gate on the disks of the shard. That is not the
-// wanted one if another restore has superseded it. The call needs no session, because it is
+// changes nothing. With [ResultValues], after has the gate on the disks of the shard. That is not
+// the wanted one if another restore has superseded it. The call needs no session, because it is
 // idempotent.
 //
 // From a call that closes a shard until one that opens a shard, all reads name the restore.
-func (c *Coordinator) SetGate(now wire.Time, token uint64, g wire.GroupID, restore uint64, closed bool, after *gate.Gate) (wanted gate.Gate) {
+func SetGate(now wire.Time, c *Coordinator, token uint64, g wire.GroupID, restore uint64, closed bool, after *gate.Gate) (wanted gate.Gate) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(true).callers) {
 		return wanted
@@ -31,7 +31,7 @@ func (c *Coordinator) SetGate(now wire.Time, token uint64, g wire.GroupID, resto
 	return wanted
 }
 
-func (c *Coordinator) onGate(now wire.Time, from Target, body []byte) {
+func onGate(now wire.Time, c *Coordinator, from Target, body []byte) {
 	var r gate.Reply
 	if gate.ReplyBody.Decode(body, &r) != nil {
 		c.ignore(IgnoredMalformed)

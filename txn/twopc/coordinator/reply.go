@@ -21,7 +21,7 @@ func (c *Coordinator) Step(now wire.Time, from Target, kind wire.Kind, body []by
 	case wire.KindUsersReply:
 		c.onUsers(now, from, body)
 	case wire.KindGateReply:
-		c.onGate(now, from, body)
+		onGate(now, c, from, body)
 	case wire.KindValidateReply:
 		c.onValidated(now, from, body)
 	case wire.KindSessionReply:

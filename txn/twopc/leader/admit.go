@@ -124,7 +124,7 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		l.refuse(from, r, bad)
 		return false
 	}
-	if bad := checkGate(l.state, from, command); bad != nil {
+	if bad := l.gate.check(from, command); bad != nil {
 		l.refuse(from, r, bad)
 		return false
 	}

@@ -52,7 +52,7 @@ func (c *readCache) end() {
 func (c *readCache) presentBasis() cacheBasis {
 	l := c.l
 	return cacheBasis{
-		members: l.short.members, ownership: l.state.Ownership().Version, reclaiming: l.mover.Reclaiming(), gate: l.state.Gate(),
+		members: l.short.members, ownership: l.state.Ownership().Version, reclaiming: l.mover.Reclaiming(), gate: participant.GateOf(l.state),
 		shardUsers: l.state.Users().Digest(), nodeUsers: l.users.ofNode().Digest(), shift: l.state.Store().Shift(),
 	}
 }
@@ -143,7 +143,7 @@ func (c *readCache) mayAdd(r *read, v *txn.Value) bool {
 		return false
 	case l.order.Promised(r.keys, nil) != 0: // by a command that came after the read
 		return false
-	case l.state.Gate().Closed(): // other clients can have the credential of the restore
+	case participant.GateOf(l.state).Closed(): // other clients can have the credential of the restore
 		return false
 	case l.shard.Unsure.Has(v.At.Op):
 		return false

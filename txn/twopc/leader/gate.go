@@ -17,20 +17,27 @@ var (
 	restoreReplaced = txn.Refusal{Reason: txn.ReasonRestoring, Detail: "this restore was given up or taken over, or the shard has lost its data"}
 )
 
-// checkGate returns why a command without a record is not logged, or nil. If its session has ended,
+// gatekeeper acts on the gate of the shard.
+type gatekeeper struct {
+	l    *Leader
+	seen gate.Gate // at the last Ready
+}
+
+// check returns why a command without a record is not logged, or nil. If its session has ended,
 // an earlier copy may have committed, and the log says so. A follower's proposal is logged, too, or
 // it would stay recorded.
-func checkGate(state *participant.Reader, from sender, command participant.Command) *txn.Refusal {
-	if t, ok := command.(participant.Transaction); ok && state.ClosedTo(t) && from.isClient() && state.Awaits(t) {
+func (k *gatekeeper) check(from sender, command participant.Command) *txn.Refusal {
+	state := k.l.state
+	if t, ok := command.(participant.Transaction); ok && participant.ClosedTo(state, t) && from.isClient() && state.Awaits(t) {
 		return &closedByRestore
 	}
 	return nil
 }
 
-// refuseAtGate refuses a read that the gate keeps out, and reports whether it did.
-func (l *Leader) refuseAtGate(r *read) bool {
-	switch {
-	case r.restore == l.state.Gate().Pass() || !r.needsGate():
+// refuse refuses a read that the gate keeps out, and reports whether it did.
+func (k *gatekeeper) refuse(r *read) bool {
+	switch l := k.l; {
+	case r.restore == participant.GateOf(l.state).Pass() || !r.needsGate():
 		return false
 	case r.restore != 0:
 		l.refuseRead(r, &restoreReplaced)
@@ -49,17 +56,18 @@ func (r *read) needsGate() bool {
 	return len(r.keys) > 0 || r.work != nil || r.watch != nil
 }
 
-// followGate reports a change of the gate, by an entry or by a snapshot.
-func (l *Leader) followGate() {
-	before := l.gate
-	if l.gate = l.state.Gate(); l.gate != before && l.cfg.GateChanged != nil {
+// follow reports a change of the gate, by an entry or by a snapshot.
+func (k *gatekeeper) follow() {
+	l, before := k.l, k.seen
+	if k.seen = participant.GateOf(l.state); k.seen != before && l.cfg.GateChanged != nil {
 		l.cfg.GateChanged()
 	}
 }
 
-// replyGate answers a [gate.Set]. No power loss may undo what the answer says.
-func (l *Leader) replyGate(to wire.Caller, nonce uint64) {
-	reply := gate.Reply{Nonce: nonce, Gate: l.state.Gate()}
+// reply answers a [gate.Set]. No power loss may undo what the answer says.
+func (k *gatekeeper) reply(to wire.Caller, nonce uint64) {
+	l := k.l
+	reply := gate.Reply{Nonce: nonce, Gate: participant.GateOf(l.state)}
 	l.replyFromDisk(to, wire.KindGateReply, func(b []byte) []byte { return gate.ReplyBody.Append(b, &reply) })
 	l.hurry(l.state.Applied())
 }

@@ -78,12 +78,12 @@ var gateScenarios = []struct {
 	}},
 	{"a snapshot has the gate", "", func(o *cachingShard) {
 		o.setGate(closedForEveryKey)
-		o.expect("the gate", o.restored().s.Gate(), closedForEveryKey)
+		o.expect("the gate", participant.GateOf(&o.restored().s.Reader), closedForEveryKey)
 	}},
 	{"a late message changes nothing", "", func(o *cachingShard) {
 		o.setGate(closedForEveryKey)
 		o.setGate(gate.Gate{Restore: 1, Client: 77})
-		o.expect("the gate after a rival", o.s.Gate(), closedForEveryKey)
+		o.expect("the gate after a rival", participant.GateOf(&o.s.Reader), closedForEveryKey)
 		o.setGate(gate.Gate{Restore: 1})
 		o.setGate(closedForEveryKey)
 		o.expect("a read after the end", o.as(root, wire.KindRead, o.plainRead()), "ReadReply")
@@ -100,7 +100,7 @@ var gateScenarios = []struct {
 		m := &gate.Set{Nonce: o.next(), Credential: billing, Gate: closedForEveryKey}
 		o.expect("the answer", o.as(billing, wire.KindSetGate, m), txn.ReasonDenied)
 		o.log(participant.Encode(wire.KindSetGate, enc(m)))
-		o.expect("closed", o.s.Gate().Closed(), false)
+		o.expect("closed", participant.GateOf(&o.s.Reader).Closed(), false)
 	}},
 	{"below the level all members skip it", "", func(*cachingShard) {
 		o := newHotShard(feature.Gate - 1)

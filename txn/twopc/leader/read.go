@@ -193,7 +193,7 @@ func (l *Leader) answerOrWait(r *read, w *waiter) {
 	switch {
 	case l.refuseForbidden(r):
 	case l.refuseMisdirected(r):
-	case l.refuseAtGate(r):
+	case l.gate.refuse(r):
 	case r.watch != nil:
 		l.admitWatch(r.watch)
 	case r.users != nil:

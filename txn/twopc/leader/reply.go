@@ -34,7 +34,7 @@ func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 	case result.Status == 0:
 		l.replyRefusal(to.Caller, txn.Refusal{Kind: r.kind, ID: id, Reason: txn.ReasonUnproven, Detail: result.Objection})
 	case r.kind == wire.KindSetGate:
-		l.replyGate(to.Caller, id.Seq)
+		l.gate.reply(to.Caller, id.Seq)
 	default:
 		m := &l.pool.txnReply
 		*m = txn.TxnReply{

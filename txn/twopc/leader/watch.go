@@ -43,7 +43,7 @@ func (l *Leader) answerWatch(w *watches.Watch) bool {
 	if r := asRead(w); l.refuseForbidden(&r) || l.refuseMisdirected(&r) {
 		return true
 	}
-	if r := asRead(w); l.refuseAtGate(&r) {
+	if r := asRead(w); l.gate.refuse(&r) {
 		return true
 	}
 	if w.Answer != 0 && !l.answers.fits(w.From.Addr, w.Answer) {

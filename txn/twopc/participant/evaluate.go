@@ -24,7 +24,7 @@ func (s *State) validate(t Transaction, work *txn.Work, parts txn.Parts, r *reco
 		r.key, r.failure, r.denial = bytes.Clone(key), txn.FailureDenied, why
 	} else if s.Misdirected(t) {
 		r.key = nil // a conflict with a move
-	} else if s.ClosedTo(t) {
+	} else if ClosedTo(&s.Reader, t) {
 		r.key = nil // a conflict with a restore
 	} else if ok, key := s.locks.Check(s.store, r.id, work); !ok {
 		r.key = bytes.Clone(key) // the command's memory is reused

@@ -35,7 +35,7 @@ func (r *Reader) Foresee(t Transaction) (status txn.Status, key []byte, ok bool)
 	if r.Misdirected(t) {
 		return 0, nil, false
 	}
-	if r.ClosedTo(t) {
+	if ClosedTo(r, t) {
 		return 0, nil, false
 	}
 	if ok, key := occ.Holds(r.store, t.Work()); !ok {

@@ -43,11 +43,11 @@ func (s *State) mergeGate(g gate.Gate) {
 	s.gate = g
 }
 
-// Gate returns whether a restore has closed the shard.
-func (r *Reader) Gate() gate.Gate { return r.gate }
+// GateOf returns the gate of a shard.
+func GateOf(r *Reader) gate.Gate { return r.gate }
 
 // ClosedTo reports whether a restore keeps a transaction out. It is then voted down. An empty
 // transaction passes: with one, a client asks for the time, the feature level or the slots.
-func (r *Reader) ClosedTo(t Transaction) bool {
+func ClosedTo(r *Reader, t Transaction) bool {
 	return r.gate.Closed() && t.ID().Client != r.gate.Client && !t.Work().Empty()
 }

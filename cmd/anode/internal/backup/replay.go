@@ -67,7 +67,7 @@ func (r *replay) Apply(op wire.Op, body []byte) {
 		return
 	}
 	before, users := claimOf(r.id, r.State()), r.State().Users()
-	restoring := r.State().Gate().Closed()
+	restoring := participant.GateOf(r.State()).Closed()
 	r.Saved.Apply(op, body)
 	switch passed := r.State().Clock() > r.at; {
 	case r.reached:
@@ -86,7 +86,7 @@ func (r *replay) Apply(op wire.Op, body []byte) {
 // reach is called when the state contains everything that belongs to the time.
 func (r *replay) reach() {
 	r.reached, r.waiting, r.claim = true, map[txn.ID]txn.Timestamp{}, claimOf(r.id, r.State())
-	r.users, r.restoring = r.State().Users(), r.State().Gate().Closed()
+	r.users, r.restoring = r.State().Users(), participant.GateOf(r.State()).Closed()
 	for _, id := range r.State().PreparedIn(slots.All()) { // the outcome of an empty one changes nothing
 		if vote, _ := r.State().Find(id); vote.Time <= r.at {
 			r.waiting[id] = vote.Time

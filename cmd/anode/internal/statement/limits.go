@@ -20,13 +20,14 @@ const (
 // statements are kept.
 type size struct {
 	statements, keyBytes, valueBytes int
-	// values has the size of the value that each key gets. A later statement replaces an earlier one.
+	// values has the size of the last value that each key gets.
 	values map[string]int
 }
 
 func (z *size) add(s *Statement) error {
 	old, known := z.values[s.Key]
-	if z.statements++; !known {
+	z.statements++
+	if !known {
 		z.keyBytes += len(s.Key)
 	}
 	value := old
