@@ -8,6 +8,7 @@ import (
 	"github.com/anodekv/anode/internal/txn/gate"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -57,7 +58,7 @@ var gateScenarios = []struct {
 		o.expect("an empty transaction", o.as(root, wire.KindSubmit, o.submitOf(root)), committed)
 		o.expect("a write of the restore", o.as(everyKey, wire.KindSubmit, o.submitOf(everyKey, writes("k"))), committed)
 	}},
-	{"the log votes down a write that the leader has not refused", "", func(o *cachingShard) {
+	{"the log votes down a write that the leader has not refused", "log-ignores-gate early-reply-ignores-gate", func(o *cachingShard) {
 		o.setGate(closedForEveryKey)
 		m := o.submitOf(root, writes("k"))
 		_, _, foreseen := o.s.Foresee(&participant.Submit{Message: *m})
@@ -80,7 +81,7 @@ var gateScenarios = []struct {
 		o.setGate(closedForEveryKey)
 		o.expect("the gate", participant.GateOf(&o.restored().s.Reader), closedForEveryKey)
 	}},
-	{"a late message changes nothing", "", func(o *cachingShard) {
+	{"a late message changes nothing", "late-gate-counts", func(o *cachingShard) {
 		o.setGate(closedForEveryKey)
 		o.setGate(gate.Gate{Restore: 1, Client: 77})
 		o.expect("the gate after a rival", participant.GateOf(&o.s.Reader), closedForEveryKey)
@@ -89,7 +90,7 @@ var gateScenarios = []struct {
 		o.expect("a read after the end", o.as(root, wire.KindRead, o.plainRead()), "ReadReply")
 		o.expect("a read of the restore", o.as(everyKey, wire.KindRead, o.readOfRestore(1)), restoring)
 	}},
-	{"nobody reads a time during the restore later", "", func(o *cachingShard) {
+	{"nobody reads a time during the restore later", "past-of-restore-stays", func(o *cachingShard) {
 		o.setGate(closedForEveryKey)
 		m := o.get(cachedKey)
 		m.Time = o.s.Clock()
@@ -108,6 +109,17 @@ var gateScenarios = []struct {
 		o.expect("the answer", o.as(root, wire.KindSetGate, m), txn.ReasonMalformed)
 		o.log(participant.Encode(wire.KindSetGate, enc(m)))
 		o.expect("skipped", o.s.Stats().Unreadable, 1)
+	}},
+}
+
+var gateMoveScenarios = []moveScenario{
+	{"slots move during a restore", "move-drops-gate", func(w *moving) {
+		w.a.write("a=1")
+		w.a.log(wire.KindLevel, &twopc.Level{To: feature.Gate})
+		w.b.log(wire.KindLevel, &twopc.Level{To: feature.Gate})
+		w.a.log(wire.KindSetGate, &gate.Set{Gate: closedForEveryKey})
+		w.moveTo(w.b)
+		must(participant.GateOf(&w.b.s.Reader) == closedForEveryKey, "the target serves the keys")
 	}},
 }
 

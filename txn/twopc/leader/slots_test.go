@@ -22,7 +22,7 @@ type moveScenario struct {
 }
 
 func moveScenarios() []moveScenario {
-	return slices.Concat(copyScenarios, versionScenarios, lossScenarios, shardScenarios, cacheMoveScenarios)
+	return slices.Concat(copyScenarios, versionScenarios, lossScenarios, shardScenarios, cacheMoveScenarios, gateMoveScenarios)
 }
 
 func TestMoves(t *testing.T) {
