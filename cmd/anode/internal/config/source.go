@@ -48,10 +48,10 @@ func newSource(path string, flags map[string]string, known []string) (*source, e
 		root, err = s.parse(b)
 	}
 	if err == nil {
+		s.dropExampleKeyFile(root)
 		err = checkShape(root)
 	}
 	if err == nil {
-		s.dropExampleKeyFile(root)
 		s.file, err = s.mapping(root, "", known)
 	}
 	if err != nil {

@@ -94,7 +94,7 @@ func ReadList(in io.Reader) (all []rights.Record, err error) {
 		all, seen[r.ID] = append(all, r), n
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return nil, fmt.Errorf("a line is too long, the limit is %d bytes: %w", bufio.MaxScanTokenSize, errNoRecord)
+		return nil, fmt.Errorf("a line of more than %d bytes is too long: %w", bufio.MaxScanTokenSize, errNoRecord)
 	}
 	return all, lines.Err()
 }
