@@ -118,7 +118,12 @@ func TestATerminalCutsNoLineShort(t *testing.T) {
 	s := newSession(t)
 	shell := s.onTerminal("shell")
 	shell.shows("anode> ")
-	go shell.types("put k " + strings.Repeat("v", 5000) + "\r") // the echo must be read meanwhile
+	shell.types("put k ")
+	for range 4 { // the echo must be read in between
+		shell.types(strings.Repeat("v", 1000) + "W")
+		shell.shows("W")
+	}
+	shell.types(strings.Repeat("v", 200) + "\r")
 	shell.shows("the line is too long")
 	s.want(2, "", "not found", "get", "k")
 }

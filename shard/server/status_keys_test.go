@@ -21,13 +21,13 @@ func TestAUserWithALongPrefixSeesItsKeys(t *testing.T) {
 	}
 	shown := readableBy(user, []status.Replica{{Traffic: summarizeTraffic(&replica)}})[0].Traffic.Contended
 	if len(shown) != 1 || string(shown[0].Key) != prefix[:maxContendedBytes] {
-		t.Errorf("the contended keys are %q", shown)
+		t.Errorf("the contended keys are %+v", shown)
 	}
 
 	var meter usage.Meter
 	meter.Keys(1, 320, func(int) []byte { return own })
 	busy := busyKeys([]shardLoad{{Report: meter.Report(2)}}, user)
 	if len(busy) != 1 || string(busy[0].Key) != prefix[:maxBusyKeyBytes] {
-		t.Errorf("the busy keys are %q", busy)
+		t.Errorf("the busy keys are %+v", busy)
 	}
 }
