@@ -19,7 +19,7 @@ func TestANewOperationHasANewLevel(t *testing.T) {
 		OpSet: 0, OpAdd: feature.Operations, OpAppend: feature.Operations, OpIfAbsent: feature.Operations, OpIfEqual: feature.Operations,
 		OpAddWithin: feature.HotKeys, OpAddStrict: feature.HotKeys, OpAppendStrict: feature.HotKeys,
 	}
-	taken := max(feature.Gate, feature.LastRelease)
+	taken := max(feature.Withdraw, feature.LastRelease)
 	for i, row := range operations {
 		switch want, old := fixed[Operation(i)]; {
 		case old && row.level != want:

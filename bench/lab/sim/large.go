@@ -46,7 +46,7 @@ func (p Plan) firstLevel() wire.Level {
 		return p.OnlyLevel
 	}
 	if p.OlderLevel && p.lastRelease {
-		return feature.LastRelease
+		return beforeWithdrawals
 	}
 	if p.OlderLevel {
 		return feature.Disks - 1

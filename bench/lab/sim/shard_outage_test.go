@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 func TestSlowOutagesOfAShard(t *testing.T) {
@@ -19,7 +18,7 @@ func TestSlowOutagesOfAShard(t *testing.T) {
 func TestSlowTheJudgeOfOutagesFailsTheLastRelease(t *testing.T) {
 	const seeds = 40
 	for seed := range int64(seeds) {
-		_, err := newShardOutage(seed, shardFaults[0], feature.LastRelease).run()
+		_, err := newShardOutage(seed, shardFaults[0], beforeWithdrawals).run()
 		if err != nil && strings.Contains(err.Error(), "cannot be used") && strings.Contains(err.Error(), "it is locked by") {
 			return
 		}

@@ -63,6 +63,6 @@ const (
 
 	// Newest is the newest level that this version of the program knows.
 	Newest = Gate
-	// LastRelease is the newest level of the last release. The simulator upgrades from it.
-	LastRelease = HotKeys
+	// LastRelease is the newest level of the last release.
+	LastRelease = Withdraw
 )
