@@ -138,7 +138,7 @@ func (j *Journal) replayRing(d *disk, r *replay) {
 	if !d.ring {
 		return
 	}
-	old, err := readRing(filepath.Join(j.cfg.Dir, ringLink))
+	old, err := readRing(filepath.Join(j.cfg.Dir, ringLink), j.cfg.RingBytes)
 	if err == nil && old.journal == d.journal {
 		pinned := old.pinned.Load()
 		// An earlier start may have written pinned entries to disk, and ended before it replaced

@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anodekv/anode/internal/base/input"
 )
 
 // ring is the memory that holds the newest part of the stream. The byte at position p is at p
@@ -107,9 +109,9 @@ func (r *ring) start(journal, position uint64) {
 	r.end.Store(position)
 }
 
-// readRing reads the ring that an earlier process left.
-func readRing(path string) (*ring, error) {
-	b, err := os.ReadFile(path)
+// readRing reads the ring that an earlier process left. It has at most size or the default size.
+func readRing(path string, size int) (*ring, error) {
+	b, err := input.ReadFile(path, block+max(size, defaultRing))
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ func TestARingOpensAtItsOldSize(t *testing.T) {
 	h.enter(0, 0, 0, paxos.Empty)
 	h.awaitDurable()
 	h.Abandon()
-	old, err := readRing(h.cfg.Ring)
+	old, err := readRing(h.cfg.Ring, h.cfg.RingBytes)
 	if err != nil {
 		t.Fatal(err)
 	}
