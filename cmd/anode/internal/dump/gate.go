@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
@@ -34,12 +35,27 @@ type gates struct {
 func readGates(ctx context.Context, db *client.Client, timeout time.Duration) (*gates, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	level, err := link.Client(db).Level(ctx)
+	level, err := risenLevel(ctx, db)
 	g := &gates{db: db, timeout: timeout, level: level}
 	if err == nil && g.exist() {
 		g.restore, g.wasClosed, err = link.Client(db).LastRestore(ctx)
 	}
 	return g, err
+}
+
+// riseTime is for how long a restore waits for the level of gates. A new cluster rises in steps
+// while it serves, and nothing tells it from one whose nodes allow no more.
+const riseTime, risePoll = 2 * time.Second, 20 * time.Millisecond
+
+// risenLevel returns the lowest feature level of the shards, after a new cluster has had time to
+// rise.
+func risenLevel(ctx context.Context, db *client.Client) (wire.Level, error) {
+	for until := time.Now().Add(riseTime); ; wait.Sleep(ctx, risePoll) {
+		level, err := link.Client(db).Level(ctx)
+		if err != nil || level >= feature.Gate || time.Now().After(until) {
+			return level, err
+		}
+	}
 }
 
 func (g *gates) exist() bool { return g.level >= feature.Gate }
