@@ -25,6 +25,8 @@ func init() {
 
 func (c linkedClient) Env() env.Env { return c.env }
 
+func (c linkedClient) RequiresEncryption() bool { return c.conn.RequiresEncryption() }
+
 func (c linkedClient) Port() uint16 { return c.conn.Port() }
 
 func (c linkedClient) CommitApart() { conn.Controls{Conn: c.conn}.CommitApart() }

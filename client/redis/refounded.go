@@ -17,12 +17,13 @@ const pingEvery = 500 * time.Millisecond
 
 // watchCluster returns [client.ErrRefounded] when the cluster was founded again, an error when the
 // server's credential is revoked, or nil when the context ends. It also notes whether the nodes
-// answer.
+// answer, and their mode of encryption.
 func (s *server) watchCluster(ctx context.Context) error {
 	for {
 		waiting, cancel := context.WithTimeout(ctx, s.cutOffAfter)
 		err := s.db.Ping(waiting)
 		cancel()
+		s.followMode()
 		if errors.Is(err, client.ErrRefounded) {
 			return err
 		}

@@ -104,6 +104,9 @@ type server struct {
 	// cutOff is set while no node has answered for cutOffAfter.
 	cutOff      atomic.Pointer[error]
 	cutOffAfter time.Duration
+	// required is set while the cluster requires encryption. See [server.forbids].
+	required    atomic.Bool
+	modeWarning sync.Once
 
 	mu     sync.Mutex
 	conns  map[int64]*conn
@@ -114,6 +117,9 @@ type server struct {
 // for up to 2 s, closes l and all connections, and returns nil. The client must have been opened
 // with ReservedKeys, and with the client key or the credential of an admin. Otherwise Serve fails
 // with [client.ErrDenied]. For TLS, pass a listener from [tls.NewListener].
+//
+// While the cluster requires encryption, clients on TCP are served only if there is a
+// [Config.Password], and those of other hosts only with TLS. Other connections are closed.
 //
 // If the cluster is bootstrapped again, Serve closes all connections as a restart would, and goes
 // on with a client of its own from [client.Client.Reopen]. It fails if that is impossible.
@@ -157,6 +163,7 @@ func serve(ctx context.Context, l *relay, db *client.Client, cfg Config) error {
 
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
+	s.followMode()
 	s.tasks.Go(func() { s.store.FollowLevel(work) })
 	s.tasks.Go(func() { s.stats.followRate(work) })
 	s.tasks.Go(func() { s.countKeys(inPassing) }) // so that the first INFO has a count
@@ -224,7 +231,8 @@ func (s *server) accept(ctx context.Context, l net.Listener, conns *sync.WaitGro
 	}
 }
 
-// admit registers a connection. If there are too many, it closes the socket and returns nil.
+// admit registers a connection. If it is forbidden or there are too many, it closes the socket and
+// returns nil.
 func (s *server) admit(sock net.Conn) *conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -232,10 +240,16 @@ func (s *server) admit(sock net.Conn) *conn {
 		sock = secured{secure}
 	}
 	out := newOutput(sock)
-	if len(s.conns) >= s.MaxClients {
+	refusal := s.forbids(sock)
+	if refusal != "" {
+		s.warnOfMode(refusal)
+	} else if len(s.conns) >= s.MaxClients {
+		refusal = "max number of clients reached"
+	}
+	if refusal != "" {
 		s.rejected.Add(1)
 		if !out.tls { // the handshake would wait for the client
-			out.refuse("ERR max number of clients reached")
+			out.refuse("ERR " + refusal)
 		}
 		_ = sock.Close()
 		return nil

@@ -52,7 +52,7 @@ func TestUsersOfACluster(t *testing.T) {
 	}
 
 	l, own, done := listen(t), open(server[:]), make(chan error)
-	go func() { done <- Serve(ctx, l, own, Config{Timeout: patience}) }()
+	go func() { done <- Serve(ctx, l, own, Config{Timeout: patience, Password: "secret"}) }()
 	c := dial(t, l.Addr())
 	c.do("AUTH ann "+hex.EncodeToString(ann[:]), "OK", "HSET w/h f v", "1", "GET x", noRead+"x' key", "SUBSCRIBE w/c", "[subscribe w/c 1]")
 	write("ann", annsRights, true)

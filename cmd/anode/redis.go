@@ -36,11 +36,12 @@ beside each program. A node runs one itself if its configuration file has
 
 The key file must have the client key, or the credential of an admin. Users
 of 'anode user add' log in with their name, and their credential as password.
-The line "redis-password: TEXT" in the key file is the password of the user
-"default", who may do everything. Without it, a server on loopback needs no
-login, and one with TLS at another address takes the client key as password.
+The user "default" may do everything. Its password is the line
+"redis-password: TEXT" in the key file, or else the 32 digits of the key. The key
+is a password only on loopback and with TLS. If the cluster has no keys, a
+server on loopback needs no login.
 
-If the cluster requires encryption, other addresses than loopback need
+While the cluster requires encryption, clients of other hosts need TLS: set
 --tls-cert and --tls-key. The server reads these files again when they change.
 
 The log is written to standard error. SIGHUP is ignored.
@@ -181,6 +182,10 @@ func serveRedis(ctx context.Context, l net.Listener, c *config.Redis, log *slog.
 		}
 		defer background(ctx, source.Follow)()
 		l = tls.NewListener(l, source.Config())
+	}
+	if c.Password != "" && c.RedisPassword == "" {
+		log.Info(`Redis clients must log in: the password of "default" is the key after "client:" in the key file, ` +
+			`unless you add a line "redis-password: TEXT" there`)
 	}
 	log.Info("Redis server started", "address", l.Addr().String(), "tls", c.TLS != nil, "pid", os.Getpid())
 	return redis.Serve(ctx, l, db, redis.Config{Password: c.Password, AlsoPassword: c.AlsoPassword, Timeout: c.Timeout, Log: log})

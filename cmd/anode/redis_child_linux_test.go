@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -121,5 +122,26 @@ func TestDemoServesRedis(t *testing.T) {
 	}
 	if out, errs, _ := run(t, "get", "k", "--servers", host+":7000"); strings.TrimSpace(out) != "hello" {
 		t.Errorf("%q, %s", out, errs)
+	}
+}
+
+// Neither the server of a demo nor a separate one lends its key to a client without one. The demo
+// takes commands at a socket.
+func TestRedisServersWithAKeyNeedALogin(t *testing.T) {
+	t.Parallel()
+	host, keys := loopback(), filepath.Join(t.TempDir(), "keys")
+	succeeds(t, os.WriteFile(keys, []byte(keyFile), 0o600))
+	standing(t, "--listen", host+":7000", "--nodes", "1", "--admin", host+":7070", "--offload", "off", "--redis", host+":6379", "--key-file", keys)
+	separate := exec.CommandContext(t.Context(), binary, "redis", "--listen", host+":6380", "--servers", host+":7000", "--key-file", keys)
+	succeeds(t, separate.Start())
+	t.Cleanup(func() { _ = separate.Wait() })
+	for _, addr := range []string{host + ":6379", host + ":6380"} {
+		redisPID(t, addr, "AUTH "+clientHex+"\nSET k v")
+		if got := tellRedis(t, addr, "GET k\nAUTH wrong\nGET k"); strings.Count(got, "-NOAUTH") != 2 {
+			t.Errorf("%s answers %q", addr, got)
+		}
+	}
+	if out, errs, exit := run(t, "commit", "log", "--admin", host+":7070"); exit != 0 {
+		t.Errorf("a command for the demo: %s%s", out, errs)
 	}
 }

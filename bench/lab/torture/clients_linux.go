@@ -70,7 +70,7 @@ func ServeClients(ctx context.Context, in io.Reader, out io.Writer) error {
 	case t.Ledger != nil:
 		result, err = t.Ledger.load(run)
 	case t.Count != nil && t.Count.List:
-		result, err = readList(ctx)
+		result, err = readList(ctx, t.Count.Cluster.Key)
 	case t.Count != nil && t.Count.Fill:
 		err = t.Count.fillBulk(ctx)
 	case t.Count != nil:

@@ -3,6 +3,7 @@ package torture
 import (
 	"bufio"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
@@ -53,7 +54,7 @@ func (t *countTask) write(ctx context.Context) (countResult, error) {
 		both.Go(func() (err error) { done.Counts, err = t.countBulk(ctx); return err })
 	}
 	both.Go(func() error {
-		conn, err := dialRedis(ctx)
+		conn, err := dialRedis(ctx, t.Cluster.Key)
 		if err != nil {
 			return err
 		}
@@ -114,9 +115,9 @@ func openCluster(ctx context.Context, c history.Cluster, reserved bool) (*client
 }
 
 // readList returns the numbers of the Redis list.
-func readList(ctx context.Context) (list []int, err error) {
+func readList(ctx context.Context, key []byte) (list []int, err error) {
 	const page = 1000
-	conn, err := dialRedis(ctx)
+	conn, err := dialRedis(ctx, key)
 	if err != nil {
 		return nil, err
 	}
@@ -146,12 +147,16 @@ type redisConn struct {
 	replies *bufio.Reader
 }
 
-// dialRedis waits for a server that is starting.
-func dialRedis(ctx context.Context) (*redisConn, error) {
+// dialRedis waits for a server that is starting, and logs in with the client key.
+func dialRedis(ctx context.Context, key []byte) (*redisConn, error) {
 	for until := time.Now().Add(settleTimeout); ; {
 		conn, err := net.Dial("tcp", redisAddress)
 		if err == nil {
-			return &redisConn{conn, bufio.NewReader(conn)}, nil
+			c := &redisConn{conn, bufio.NewReader(conn)}
+			if reply, err := c.do("AUTH", hex.EncodeToString(key)); reply != "+OK" {
+				return nil, errors.Join(fmt.Errorf("the Redis server answers AUTH with %q", reply), err, conn.Close())
+			}
+			return c, nil
 		}
 		if time.Now().After(until) || !wait.Sleep(ctx, countPause) {
 			return nil, err

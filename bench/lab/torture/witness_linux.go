@@ -62,7 +62,7 @@ func (w *witness) write(ctx context.Context) (stop func() error, err error) {
 }
 
 func (w *witness) list(ctx context.Context) (list []int, err error) {
-	if list, err = perform[[]int](ctx, w.run, task{Count: &countTask{List: true}}); err != nil {
+	if list, err = perform[[]int](ctx, w.run, task{Count: &countTask{Cluster: w.admin, List: true}}); err != nil {
 		w.stop()
 		return nil, fmt.Errorf("%w; the Redis server has logged: %s", err, &w.redisLog)
 	}

@@ -56,6 +56,8 @@ type Discovery struct {
 	ports   basePorts     // of the nodes
 	addrs   [][]wire.Addr // by group and replica
 	sized   bool          // the size of datagrams was chosen for these addresses
+	// mode is that of the node that has answered.
+	mode wire.Encryption
 	// heard: a server has sent something. answeredByIPv6: the topology came over IPv6.
 	heard, answeredByIPv6 bool
 }
@@ -187,7 +189,7 @@ func (d *Discovery) read(in *transport.Datagram) (found bool, err error) {
 		if f.Incarnation != 0 && !d.cfg.Monitor {
 			return false, errOutvoted
 		}
-		d.answeredByIPv6 = a.From.Addr().Unmap().Is6()
+		d.answeredByIPv6, d.mode = a.From.Addr().Unmap().Is6(), login.ModeOf(&f.Header)
 		err := d.accept(uint64(f.Op), f.Body)
 		return err == nil, err
 	}

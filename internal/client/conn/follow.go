@@ -51,7 +51,7 @@ func newFollower(d *Discovery) follower {
 	f := follower{founding: d.Founding, family: d.Family, lookUp: d.Env().LookUp, known: d.Known, digest: d.Digest, ports: d.ports, nonce: ^d.Nonce, heard: true,
 		next: int(d.Nonce >> 48)} // clients begin at different nodes
 	for _, n := range f.ports {
-		n.awaited = !n.addr.IsValid()
+		n.awaited, n.mode = !n.addr.IsValid(), d.mode
 	}
 	for _, server := range d.cfg.Servers {
 		if host, port, err := keyfile.SplitServer(server); err == nil {
@@ -151,6 +151,7 @@ func (c *Conn) receiveAnswer(now wire.Time, a baseport.Answer) {
 				continue
 			}
 			if uint64(answer.Op) == f.founding {
+				n.mode = login.ModeOf(&answer.Header)
 				c.learn(now, n, answer.Body)
 			}
 			if inRound {
@@ -274,6 +275,15 @@ func (c *Conn) Hint() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.base.LoginFailure()
+}
+
+// RequiresEncryption reports whether some node had encryption: required when it last answered.
+func (c *Conn) RequiresEncryption() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(c.follower.ports, func(n *basePort) bool {
+		return n.roles&roleNode != 0 && n.mode == wire.EncryptionRequired
+	})
 }
 
 // Encrypts reports whether the client has a login.

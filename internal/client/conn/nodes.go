@@ -27,6 +27,8 @@ type basePort struct {
 	nonce    wire.View
 	awaited  bool
 	distance distance
+	// mode is that of its last answer for the client's cluster.
+	mode wire.Encryption
 
 	// founding is that of the answer in the present round, or 0. members are the nodes of its
 	// cluster, if that is of another founding.

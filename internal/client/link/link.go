@@ -40,6 +40,8 @@ type Cluster interface {
 	Layout() *slots.Layout
 	// Loading describes the replicas that load their data, and advance.
 	Loading(ctx context.Context) []string
+	// RequiresEncryption reports whether some node had encryption: required when it last answered.
+	RequiresEncryption() bool
 	// Port returns the port from which the client sends by UDP.
 	Port() uint16
 	// CommitApart makes each transaction a command of its own, for measurements without batches.
