@@ -32,8 +32,8 @@ To ask several nodes, separate their admin addresses by commas.`
 // onItsHost is added to the help of commands that change a node.
 const onItsHost = `
 
-With "encryption: required", run the command on the host of the node, as root or
-as the user of the node: it goes to admin.sock in the data directory.`
+Run the command on the host of the node, as root or as the user of the node: it
+goes to admin.sock in the data directory.`
 
 // adminAddresses reads the flags, the environment and the file of --config.
 func adminAddresses(cmd *cobra.Command) ([]string, error) {
@@ -111,6 +111,6 @@ func unreadyLines(all []admin.Problem) []string {
 // printAccess prints for a node that encrypts what its clients do.
 func printAccess(out io.Writer, n *admin.NodeStatus) {
 	if a := &n.Access; a.Encryption != "" && a.Encryption != wire.EncryptionOff.String() {
-		fmt.Fprintf(out, "\nnode %s: encryption %s%s\n", n.Node, a.Encryption, overview.AccessWords(a))
+		fmt.Fprintf(out, "\nnode %s: encryption %s%s%s\n", n.Node, a.Encryption, overview.AccessWords(a), overview.LastSteps(a))
 	}
 }

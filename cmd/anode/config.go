@@ -40,6 +40,9 @@ Exit codes:
 			if err != nil {
 				return err
 			}
+			if err := s.CheckReach(cmd.Context()); err != nil {
+				return fmt.Errorf("config %s: %w", args[0], err)
+			}
 			c := &s.Server
 			ofDisk, err := s.CheckFileSystem()
 			if err != nil { // the file may be meant for another host
@@ -67,8 +70,10 @@ Exit codes:
 			}
 			if c.Keys.Open() {
 				fmt.Fprintln(os.Stderr, "warning: key-file is not set, so everybody who reaches the node can read and write")
-			} else if !s.IsSet("encryption") && c.Encryption == wire.EncryptionOff && len(c.Topology.Groups) > 0 {
-				fmt.Fprintln(os.Stderr, "warning: encryption is not set, so keys and values travel in clear; see docs/access.md")
+			} else if c.Provisional {
+				fmt.Println("encryption is not set: it is required in a new cluster, and otherwise that of the running nodes")
+			} else if !s.IsSet("encryption") && c.Encryption != wire.EncryptionRequired {
+				fmt.Fprintf(os.Stderr, "warning: encryption is not set, and the node has %v, which allows plaintext; see docs/access.md\n", c.Encryption)
 			}
 			return nil
 		},

@@ -48,8 +48,9 @@ With --listen, the cluster serves other programs until SIGINT or SIGTERM. When
 it is ready, its addresses are printed on one line, in the form that --servers
 and ANODE_SERVERS take. It also serves the Redis protocol, at 127.0.0.1:6379 if
 that port is free. Without --key-file it listens on loopback only, and programs
-need no key, so nothing is encrypted. With --key-file it has "encryption: on",
-and 'anode user' works. It creates a key file that does not exist.
+need no key, so nothing is encrypted. With --key-file it requires encryption,
+Redis clients must log in, and 'anode user' works. It creates a key file that
+does not exist.
 
 Exit codes:
   0  all checks passed, or the cluster of --listen was stopped

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -18,15 +19,19 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/privileges"
 	"github.com/anodekv/anode/cmd/anode/internal/systemd"
+	"github.com/anodekv/anode/shard/server"
 )
 
 const serveHelp = `Run a node of a cluster until SIGINT or SIGTERM.
 
 Without a file, the node is a cluster of its own: n1 at 127.0.0.1:7000, with
-its data in ./anode-data. Give it an --address in the network if other machines
-are to reach it. With --join, a node joins a running cluster; 'anode rebalance'
-then gives it replicas. Under the name of a dead node, it replaces that one.
-It takes encryption and loss-window from the cluster, unless they are set. A
+its data in ./anode-data. For other machines to reach it, give it an --address
+in the network, and a --key-file. Without keys it serves only on loopback,
+unless encryption is set to off. With keys, a new cluster requires encryption.
+
+With --join, a node joins a running cluster; 'anode rebalance' then gives it
+replicas. Under the name of a dead node, it replaces that one. A node on a new
+disk takes encryption and loss-window from the cluster, unless they are set. A
 setting that is left out weakens nothing: the data directory keeps these two,
 and key-file, clock-drift, tls-cert and tls-key.
 
@@ -42,7 +47,6 @@ override the file: ANODE_DATA_DIR overrides data-dir. A minimal file:
   node: n1
   data-dir: /var/lib/anode
   key-file: /etc/anode/keys
-  encryption: required
   shards: 4
   nodes:
     - {name: n1, host: 10.0.0.1, port: 7000}
@@ -51,9 +55,9 @@ override the file: ANODE_DATA_DIR overrides data-dir. A minimal file:
 
 A node uses UDP and TCP, at its port and at one more port for each shard above
 it. The admin endpoint answers HTTP at 127.0.0.1:7070 by default, without a
-key: /livez, /readyz, /status and /metrics. With "encryption: required" it only
-reads, and commands go to admin.sock in the data directory. With
-"redis: 127.0.0.1:6379" the node also runs 'anode redis', as a child process.
+key: /livez, /readyz, /status and /metrics. It only reads, and commands go to
+admin.sock in the data directory. With "redis: 127.0.0.1:6379" the node also
+runs 'anode redis', as a child process.
 
 A node that receives SIGTERM first writes everything to its disk. One that still
 loads its data gives that up. A second signal ends it at once. With durability:
@@ -137,48 +141,74 @@ func runNode(signaled context.Context, cmd *cobra.Command, settings *config.Sett
 	}()
 	context.AfterFunc(signaled, func() { endAtNextSignal(cmd, signals, c.Log) })
 	c.OwnProcess = true
+	if settings.Recalled != nil {
+		c.Log.Info("settings that are left out keep their values from the data directory", "settings", strings.Join(settings.Recalled, ", "))
+	}
 	if redis != nil {
 		redis.Refuse()
 	}
-	node, err := startNode(signaled, settings)
-	switch {
-	case err != nil && signaled.Err() != nil && errors.Is(err, context.Canceled):
-		c.Log.Info("the node was stopped before it had started")
-		return nil
-	case err != nil:
-		return explainStart(err)
-	}
-	stopRedis := func() {}
-	if redis != nil {
-		if err := redis.Listen(); err != nil {
-			node.Stop()
-			return err
+	kept := &keptSettings{settings: settings, log: c.Log}
+	var stopRedis func()
+	for {
+		node, err := startNode(signaled, kept)
+		switch {
+		case err != nil && signaled.Err() != nil && errors.Is(err, context.Canceled):
+			kept.log.Info("the node was stopped before it had started")
+			return nil
+		case err != nil:
+			return explainStart(err)
 		}
-		stopRedis = background(signaled, redis.Supervise)
+		if stopRedis == nil {
+			if stopRedis, err = startRedis(signaled, redis); err != nil {
+				node.Stop()
+				return err
+			}
+			defer stopRedis()
+		}
+		if err := awaitNode(signaled, node, kept, stopRedis); !errors.Is(err, server.ErrStartAgain) {
+			return explainStart(err)
+		}
 	}
-	defer stopRedis()
-	if err := settings.Keep(); err != nil {
-		c.Log.Warn("the data directory cannot keep the settings: give all of them at the next start", "error", err)
+}
+
+// startRedis runs the Redis server of a node, if there is one, until stop is called.
+func startRedis(signaled context.Context, redis *child.Process) (stop func(), err error) {
+	if redis == nil {
+		return func() {}, nil
 	}
+	if err := redis.Listen(); err != nil {
+		return nil, err
+	}
+	return background(signaled, redis.Supervise), nil
+}
+
+// awaitNode looks after a node that has started, until it ends. A signal stops it in good order.
+func awaitNode(signaled context.Context, node *server.Node, kept *keptSettings, stopRedis func()) error {
+	signaled, release := context.WithCancel(signaled)
+	defer release()
+	if err := kept.write((*config.Settings).Keep); err != nil {
+		kept.log.Warn("the data directory cannot keep the settings: give all of them at the next start", "error", err)
+	}
+	stopWait := kept.server().StopWait
 	running, end := context.WithCancel(context.WithoutCancel(signaled))
 	defer end()
-	context.AfterFunc(signaled, func() {
+	defer context.AfterFunc(signaled, func() {
 		systemd.NotifyStopping(node.StopWait())
 		stopRedis() // its last commands may need this node
 		node.AwaitStop(running, func(status string) {
 			if node.StopWait() == 0 { // it waits for its disk
-				systemd.NotifyStopping(c.StopWait)
+				systemd.NotifyStopping(stopWait)
 			}
 			systemd.NotifyStatus(status)
 		})
 		end()
 		node.Stop()
-	})
-	go systemd.NotifyReady(signaled, c.Log, func() string {
+	})()
+	go systemd.NotifyReady(signaled, kept.log, func() string {
 		return cmp.Or(unreadyLines(node.Problems(signaled))...)
 	})
-	go keepSettings(running, settings)
-	c.Log.Info("node started; stop it with SIGINT or SIGTERM")
+	go kept.restore(running)
+	kept.log.Info("node started; stop it with SIGINT or SIGTERM")
 	return node.Wait()
 }
 
@@ -186,6 +216,9 @@ func runNode(signaled context.Context, cmd *cobra.Command, settings *config.Sett
 func explainStart(err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("%w\nHint: a node may run there already; each node of a host needs its own --address and --admin", err)
+	}
+	if errors.Is(err, server.ErrNoKeys) {
+		return fmt.Errorf("%w\nHint: %s", err, config.NoKeysHint)
 	}
 	if errors.Is(err, syscall.EROFS) && systemd.Supervises() {
 		return fmt.Errorf("%w\nHint: the unit can write only to /var/lib/anode; for another data-dir, run 'systemctl edit anode', "+

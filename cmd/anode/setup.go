@@ -27,7 +27,8 @@ first one creates /etc/anode/keys. Copy that file to each other host before you
 set it up. The cluster requires encryption, and serves when all nodes run.
 If another host's node runs already, the first one needs a copy of its keys.
 
-With --join, the host joins a running cluster. It needs the keys, too.
+With --join, the host joins a running cluster, and takes its mode of encryption.
+It needs the keys, too.
 
 The command replaces no file and restarts no node, so you can run it again.
 

@@ -161,7 +161,7 @@ func TestConfigCommands(t *testing.T) {
 	file = strings.Replace(file, "/etc/anode/keys", newKeyFile(t), 1)
 	unencrypted := strings.Replace(file, "\nencryption:", "\n# encryption:", 1)
 	for _, c := range [][2]string{
-		{strings.Replace(unencrypted, "\nkey-file:", "\n# key-file:", 1), "warning: key-file is not set"}, {unencrypted, "warning: encryption is not set"}, {file, ""},
+		{strings.Replace(unencrypted, "\nkey-file:", "\n# key-file:", 1), "warning: key-file is not set"}, {unencrypted, ""}, {file, ""},
 	} {
 		write(c[0])
 		out, errs, exit := run(t, "config", "check", path)

@@ -51,7 +51,7 @@ type Config struct {
 	// Pprof adds Go's profiles under /debug/pprof/. They slow the node down while they measure.
 	Pprof bool
 	// ReadOnly makes the port refuse commands and profiles. The refusal names Socket, the path at
-	// which [Endpoint.ServeCommands] takes them. A node sets that to one in its data directory.
+	// which [Endpoint.ServeCommands] takes them. A node always sets ReadOnly.
 	ReadOnly bool
 	Socket   string
 }
@@ -86,7 +86,7 @@ func Listen(ctx context.Context, cfg Config, node Node, log *slog.Logger, names 
 	e.names = append(names, configured)
 	if !e.local() && !e.readOnly {
 		log.Warn("the admin endpoint is open to other machines: anyone who reaches it can read the state of this node, "+
-			"and can accept the loss of a shard's data; with encryption: required it only reads", "admin", listener.Addr().String())
+			"and can accept the loss of a shard's data", "admin", listener.Addr().String())
 	}
 	log.Info("the admin endpoint listens", "admin", listener.Addr().String())
 	return e, nil

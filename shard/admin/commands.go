@@ -48,7 +48,7 @@ func (e *Endpoint) allowed(r route) http.Handler {
 		how = "commands go to the socket " + e.socket + ": run anode on the host of the node, as root or as the user of the node"
 	}
 	refuse := inJSON(func(*http.Request) (int, any) {
-		return http.StatusForbidden, complain("with encryption: required, the admin port only reads; %s", how)
+		return http.StatusForbidden, complain("the admin port only reads; %s", how)
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if e.socket != "" {

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/anodekv/anode/internal/base/adminsock"
 	"github.com/anodekv/anode/internal/base/opendir"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/journal"
@@ -49,6 +50,9 @@ type Config struct {
 	Offload offload.Mode
 	// Admin returns the admin address of a node, by its index; nil means that there is none.
 	Admin func(node int) string
+	// Sockets is a directory for the sockets at which nodes with an admin address take commands.
+	// Without it they take none.
+	Sockets string
 	// Keys are the keys of the cluster. If they are zero, random keys are used, unless Open is set.
 	Keys Keys
 	Open bool
@@ -184,6 +188,12 @@ func (c *Cluster) StartNode(ctx context.Context, i int) error {
 	}
 	if c.cfg.Admin != nil {
 		cfg.Admin.Addr = c.cfg.Admin(i)
+	}
+	if c.cfg.Sockets != "" {
+		cfg.Admin.Socket = filepath.Join(c.cfg.Sockets, cfg.Name, adminsock.Name)
+		if err := os.MkdirAll(filepath.Dir(cfg.Admin.Socket), 0o700); err != nil {
+			return err
+		}
 	}
 	cfg.Log = c.cfg.Log.With("node", cfg.Name)
 	n, err := server.Start(ctx, cfg)

@@ -7,26 +7,25 @@ import (
 	"path/filepath"
 
 	"github.com/anodekv/anode/internal/base/adminsock"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/internal/health"
 )
 
-// commandSocket is the socket at which a node takes commands if its admin port only reads. After
-// [Start], only [fileWatch] uses it.
+// commandSocket is the socket at which a node takes commands. After [Start], only [fileWatch] uses
+// it.
 type commandSocket struct {
 	endpoint *admin.Endpoint
-	path     string              // empty if no socket is needed
+	path     string              // empty if the node has no place for it
 	listener *adminsock.Listener // nil while there is none
 	stop     func()              // returns when no command runs any more
 }
 
-// adminConfig returns the configuration of the admin endpoint. With [wire.EncryptionRequired],
-// whoever may scrape metrics must not be able to accept a data loss.
+// adminConfig returns the configuration of the admin endpoint. Its port only reads: whoever may
+// scrape metrics must not be able to accept a data loss.
 func (n *Node) adminConfig() admin.Config {
 	c := n.cfg.Admin
-	c.ReadOnly = c.ReadOnly || n.cfg.Encryption == wire.EncryptionRequired
-	if c.Socket = ""; c.ReadOnly && n.data != nil {
+	c.ReadOnly = true
+	if n.data != nil {
 		c.Socket = filepath.Join(n.data.dir.Path(), adminsock.Name)
 	}
 	return c

@@ -1,19 +1,19 @@
 package server_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/internal/base/adminsock"
 	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
@@ -27,6 +27,14 @@ type operator struct {
 	tb   testing.TB
 	base string
 	http http.Client
+	// socket is the path of the node's socket for commands.
+	socket string
+}
+
+// atSocket returns an operator who asks at the socket, and not at the port.
+func (o *operator) atSocket() *operator {
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return adminsock.Dial(ctx, o.socket) }
+	return &operator{tb: o.tb, base: o.base, http: http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial}}}
 }
 
 // startWithAdmin starts a node with an admin endpoint at a port that the system chooses.
@@ -43,6 +51,7 @@ func (c *cluster) startWithAdmin(name string, change ...func(*server.Config)) *o
 	}
 	c.nodes[name] = n
 	o := &operator{tb: c.tb, base: "http://" + n.AdminAddr(), http: http.Client{Transport: &http.Transport{}}}
+	o.socket = filepath.Join(cfg.DataDir, adminsock.Name)
 	c.tb.Cleanup(o.http.CloseIdleConnections)
 	return o
 }
@@ -207,7 +216,7 @@ func TestMetricsOfANode(t *testing.T) {
 func TestWrongRequests(t *testing.T) {
 	top := layOut(3, 2, 1) // group 0 on n0, group 1 on n1
 	c := newCluster(t, top, bothKeys)
-	o := c.startWithAdmin("n0")
+	o := c.startWithAdmin("n0").atSocket()
 	c.start("n1")
 	c.start("n2")
 	c.leader(0)
@@ -256,7 +265,7 @@ func TestWrongRequests(t *testing.T) {
 // supports.
 func TestOffloadsAreSwitchedByName(t *testing.T) {
 	c := newCluster(t, layOut(1, 2, 1), bothKeys)
-	o := c.startWithAdmin("n0", func(cfg *server.Config) { cfg.Offload = offload.Auto })
+	o := c.startWithAdmin("n0", func(cfg *server.Config) { cfg.Offload = offload.Auto }).atSocket()
 	c.nodes["n0"].AwaitOffload(within(t, patience)) // what is just being loaded cannot be stopped
 	for _, step := range []struct {
 		body string
@@ -284,7 +293,7 @@ func TestOffloadsAreSwitchedByName(t *testing.T) {
 
 // The key commit can be changed while the node runs.
 func TestCommitsAreSwitched(t *testing.T) {
-	o := newCluster(t, layOut(1, 1, 1), bothKeys).startWithAdmin("n0")
+	o := newCluster(t, layOut(1, 1, 1), bothKeys).startWithAdmin("n0").atSocket()
 	set := func(commit string) (code int, answer string) {
 		code, answer, _ = o.do(http.MethodPost, "/commit", commit, "Content-Type", "application/json")
 		return code, answer
@@ -337,7 +346,7 @@ func TestTheAdminEndpointAnswersToItsOwnNames(t *testing.T) {
 func TestProfilesAreThereWhenAskedFor(t *testing.T) {
 	c := newCluster(t, layOut(1, 1, 1), bothKeys)
 	o := c.startWithAdmin("n0", func(cfg *server.Config) { cfg.Admin.Pprof = true })
-	if code, text, _ := o.do(http.MethodGet, "/debug/pprof/goroutine?debug=1", ""); code != http.StatusOK || !strings.Contains(text, "replica.(*Loop).Run") {
+	if code, text, _ := o.atSocket().do(http.MethodGet, "/debug/pprof/goroutine?debug=1", ""); code != http.StatusOK || !strings.Contains(text, "replica.(*Loop).Run") {
 		t.Errorf("%d %.200s", code, text)
 	}
 }
@@ -352,7 +361,7 @@ func TestStopDoesNotWaitForOperators(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	slow, err := net.Dial("tcp", addr)
+	slow, err := adminsock.Dial(t.Context(), o.socket)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -361,7 +370,7 @@ func TestStopDoesNotWaitForOperators(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.eventually("the trace has begun", func() bool {
-		_, text, _ := o.do(http.MethodGet, "/debug/pprof/goroutine?debug=1", "")
+		_, text, _ := o.atSocket().do(http.MethodGet, "/debug/pprof/goroutine?debug=1", "")
 		return strings.Contains(text, "pprof.Trace")
 	})
 	began := time.Now()
@@ -390,16 +399,15 @@ func TestAdminAddressIsTaken(t *testing.T) {
 	}
 }
 
-func TestAnOpenEndpointIsLoud(t *testing.T) {
-	for addr, loud := range map[string]bool{"127.0.0.1:0": false, "0.0.0.0:0": true} {
+func TestThePortOnlyReadsInEveryMode(t *testing.T) {
+	for _, mode := range []wire.Encryption{wire.EncryptionOff, wire.EncryptionOn, wire.EncryptionRequired} {
 		c := newCluster(t, layOut(1, 1, 1), bothKeys)
-		var log bytes.Buffer
-		c.startWithAdmin("n0", func(cfg *server.Config) {
-			cfg.Admin.Addr, cfg.Log = addr, slog.New(slog.NewTextHandler(&log, nil))
-		})
-		c.stop("n0")
-		if warned := strings.Contains(log.String(), "admin endpoint is open to other machines"); warned != loud {
-			t.Errorf("%s: warned %v\n%s", addr, warned, &log)
+		o := c.startWithAdmin("n0", func(cfg *server.Config) { cfg.Encryption = mode })
+		for by, want := range map[*operator]int{o: http.StatusForbidden, o.atSocket(): http.StatusOK} {
+			if code, answer, _ := by.do(http.MethodPost, "/commit", `{"commit":"log"}`, "Content-Type", "application/json"); code != want {
+				t.Errorf("with %v: %d %s, want %d", mode, code, answer, want)
+			}
 		}
+		c.stop("n0")
 	}
 }

@@ -23,6 +23,13 @@ import (
 // minSessionTimeout is twice the time after which an idle client opens a new session.
 const minSessionTimeout = time.Minute
 
+// ErrNoKeys ends a node with [Config.LoopbackOnly] that other hosts could reach.
+var ErrNoKeys = errors.New("the node has no keys, so everybody who reaches it could read, write and damage all data")
+
+// ErrStartAgain is for [Config.Joining], if the caller will start the node with other settings. The
+// node then ends without logging a failure.
+var ErrStartAgain = errors.New("the node has to start again with the settings of its cluster")
+
 // Config configures a node.
 type Config struct {
 	// Topology is the layout with which the cluster is bootstrapped. Later the nodes keep the
@@ -34,6 +41,11 @@ type Config struct {
 	Keys wire.Keys
 	// Encryption says what the node encrypts, and whom it serves. It needs Keys.
 	Encryption wire.Encryption
+	// Provisional says that Encryption holds only if the cluster is new. The node then calls
+	// Joining before it starts a replica, also if Topology lists it.
+	Provisional bool
+	// LoopbackOnly makes the node fail with [ErrNoKeys] if its address is not on loopback.
+	LoopbackOnly bool
 	// DataDir holds one promise file per group. It may be empty only when Disks is set.
 	DataDir string
 	// Durability says what an acknowledged write survives. The journals are in DataDir.
@@ -101,14 +113,16 @@ type Config struct {
 	FeatureLevel wire.Level
 	// StopWait limits the time that [Node.AwaitStop] waits.
 	StopWait time.Duration
-	// Admin configures the admin endpoint. Without an address there is none.
+	// Admin configures the admin endpoint. Without an address there is none. Its port only reads.
+	// Commands go to a socket in DataDir or, with Disks, to Admin.Socket.
 	Admin admin.Config
 	Log   *slog.Logger
 	// Join has the addresses of some running nodes, as host:port. A node with an empty data
 	// directory joins their cluster, and never founds one. [Start] waits until one of them answers.
 	Join []string
 	// Joining, if set, is called when the cluster has answered a node that joins, with the
-	// addresses that were asked. The node has no part in the cluster yet. An error ends [Start].
+	// addresses of its nodes. There are none if a Provisional node has just founded the cluster.
+	// The node has no replica yet. An error ends it, see [ErrStartAgain].
 	Joining func(ctx context.Context, servers []string) error
 	// Address is the node's own base port, as host:port. By default it is the one in Topology, or
 	// the last one, or port 7000 of the address from which this machine reaches Join.
@@ -182,6 +196,14 @@ func (c *Config) checkAddresses() error {
 		if _, _, err := remote.Split(server); err != nil {
 			return fmt.Errorf("node %q: %w", c.Name, err)
 		}
+	}
+	return nil
+}
+
+// checkReach refuses an address of the node that breaks [Config.LoopbackOnly].
+func (c *Config) checkReach(ip netip.Addr) error {
+	if c.LoopbackOnly && ip.IsValid() && !ip.IsLoopback() {
+		return fmt.Errorf("other hosts can reach %v, and %w", ip, ErrNoKeys)
 	}
 	return nil
 }

@@ -58,6 +58,9 @@ type discovery struct {
 // openDiscovery opens the base port.
 func (n *Node) openDiscovery(run context.Context) error {
 	addr, stored := n.facts.ownAddr(), &n.view().Directory
+	if err := n.cfg.checkReach(addr.Addr()); err != nil {
+		return err
+	}
 	n.cfg.sizes(addr)
 	d := &discovery{
 		keys: n.cfg.Keys, out: transport.NewOutbox(n.cfg.DatagramBytes), proofs: wire.NewAddressProofs(n.proofKey), cluster: wire.ClusterID(stored.Cluster),
@@ -263,7 +266,8 @@ func (d *discovery) answerTopology(question *wire.Frame) wire.Frame {
 	v, standing := d.facts.view(), d.facts.standing()
 	d.reply.renew(v, d.facts)
 	reply := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, Cluster: d.cluster, View: question.View}, Body: d.reply.body}
-	if wait.Closed(d.facts.named) { // until then the view may have only what the configuration says
+	// Until then the view and the mode may be only what the configuration says.
+	if wait.Closed(d.facts.named) && !d.node.status.provisional.Load() {
 		reply.Op = wire.Op(v.Directory.Founding)
 	}
 	var request txn.TopologyRequest

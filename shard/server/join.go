@@ -115,6 +115,26 @@ func (f *facts) join(ctx context.Context) (directory.Directory, error) {
 	}
 }
 
+// settleMode lets [Config.Joining] decide about a provisional mode, when the node has its name.
+// Until then the node could not tell a new cluster from one whose other nodes are down.
+func (n *Node) settleMode(run context.Context) error {
+	if n.status.provisional.Load() && n.cfg.Joining != nil {
+		var servers []string
+		if s := n.facts.standing(); s.Recalled || !s.Founder {
+			for _, node := range n.topology().Nodes {
+				servers = append(servers, net.JoinHostPort(node.Host, strconv.Itoa(int(node.Port))))
+			}
+		}
+		if err := n.cfg.Joining(run, servers); run.Err() != nil {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+	n.status.provisional.Store(false)
+	return nil
+}
+
 // checkCluster returns why the node cannot be part of a cluster, or nil.
 func (f *facts) checkCluster(ctx context.Context, got *directory.Directory) error {
 	if own := f.cfg.Topology.Cluster; own != 0 && own != got.Cluster {

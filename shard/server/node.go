@@ -82,6 +82,7 @@ func newNode(cfg Config, data *dataDir) *Node {
 		loads: process.NewLoads(n.memory, cfg.OwnProcess), due: make(chan struct{}, 1), turns: checkpointTurns()}
 	n.files = fileWatch{cfg: &n.cfg, data: data, hosted: &n.hosted, problems: &n.problems, asked: make(chan chan bool)}
 	n.status = reporter{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, audit: n.audit, started: make(chan struct{}), outdated: make(chan struct{}, 1)}
+	n.status.provisional.Store(cfg.Provisional)
 	n.status.summary.Store(&summary{at: time.Now(), Node: status.Node{Name: cfg.Name, Starting: true}})
 	return n
 }
@@ -233,7 +234,9 @@ func (f *facts) foundsAlone(ctx context.Context) bool {
 func (n *Node) background(rest func() error) {
 	n.wg.Go(func() {
 		if err := rest(); err != nil {
-			n.cfg.Log.Error("the node has failed and stops", "error", err)
+			if !errors.Is(err, ErrStartAgain) {
+				n.cfg.Log.Error("the node has failed and stops", "error", err)
+			}
 			n.failed = err
 			n.stop()
 		}
@@ -263,6 +266,9 @@ func (n *Node) startReplicas(run context.Context) error {
 	}
 	n.founding.Store(n.view().Directory.Founding)
 	n.facts.logFounding()
+	if err := n.settleMode(run); err != nil || run.Err() != nil {
+		return err
+	}
 	n.facts.warnOfConfig()
 	n.background(func() error { return n.stopWithoutName(run) })
 	if err := n.loadReplicas(run); err != nil || run.Err() != nil {

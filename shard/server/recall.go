@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
 
 	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/internal/shard/gossip"
@@ -32,6 +33,10 @@ func (n *Node) recall(ctx context.Context) (err error) {
 	if f.self, err = f.findSelf(ctx, &file); err != nil {
 		return err
 	}
+	written, _ := netip.ParseAddr(f.self.Host) // a name is checked when it is resolved
+	if err := n.cfg.checkReach(written); err != nil {
+		return err
+	}
 	if n.cfg.lists() && !(stored && file.Directory.Served()) {
 		file.Directory, err = n.build(&file, &past)
 	} else if stored && past.Claim.Held {
@@ -41,6 +46,7 @@ func (n *Node) recall(ctx context.Context) (err error) {
 	if err == nil && !past.Claim.Held && (len(n.cfg.Join) > 0 || !n.cfg.lists()) {
 		past.Recalled = false
 		file.Directory, err = f.join(ctx)
+		n.status.provisional.Store(false)
 	}
 	if err != nil {
 		return err

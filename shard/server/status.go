@@ -46,6 +46,8 @@ type reporter struct {
 	started chan struct{}
 	// outdated has a value if the status must not wait for the next tick.
 	outdated chan struct{}
+	// provisional is [Config.Provisional], until [Config.Joining] has accepted the mode.
+	provisional atomic.Bool
 
 	summary      atomic.Pointer[summary] // the latest status for clients
 	disk         diskFacts

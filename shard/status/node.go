@@ -62,7 +62,18 @@ type Node struct {
 	// that the user who asks may know of.
 	Clients  []Client
 	BusyKeys []BusyKey
+	// EncryptionState is [Final] or [Provisional]. It is empty from the versions in which a node
+	// without the setting has encryption off.
+	EncryptionState string
 }
+
+// The values of [Node.EncryptionState].
+const (
+	// Provisional is the state of a node on a new disk that has not asked the other nodes yet.
+	Provisional = "provisional"
+	// Final is the state of all other nodes.
+	Final = "final"
+)
 
 // Silence is the time since another node has sent something to this one, or since this one has
 // started. Nodes that run send something every second.

@@ -17,7 +17,6 @@ import (
 
 	"github.com/anodekv/anode/internal/base/adminsock"
 	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -102,7 +101,7 @@ func (l *Lab) ask(ctx context.Context, i int, method, path string, question, ans
 	}
 	request.Header.Set("Content-Type", "application/json")
 	web := l.web(n.Name)
-	if method != http.MethodGet && l.state.Config.Encryption == wire.EncryptionRequired { // the port only reads
+	if method != http.MethodGet { // the port only reads
 		web.Transport = &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return adminsock.Dial(ctx, filepath.Join(l.dataDir(n.Name), adminsock.Name))
 		}}

@@ -15,7 +15,6 @@ import (
 	"syscall"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // Program is the path of the command anode that the nodes run.
@@ -50,9 +49,7 @@ func (l *Lab) writeConfig(i int) error {
 	if cfg.BatchCommands == 1 && cfg.Settings["feature-level"] == "" {
 		fmt.Fprintf(&b, "feature-level: %d\n", feature.Parts-1)
 	}
-	if cfg.Encryption != wire.EncryptionOff {
-		fmt.Fprintf(&b, "encryption: %v\n", cfg.Encryption)
-	}
+	fmt.Fprintf(&b, "encryption: %v\n", cfg.Encryption)
 	if len(cfg.Zones) > 0 {
 		fmt.Fprintf(&b, "zone: %s\n", cfg.Zones[i%len(cfg.Zones)])
 	}

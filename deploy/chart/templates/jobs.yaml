@@ -9,7 +9,7 @@ The job "settle" removes the nodes of former pods, and gives shards to new ones.
 {{- $keepsAll := and $present (le $present (int .Values.replicas)) }}
 {{- $before := $keepsAll | empty | ternary "pre-upgrade,pre-rollback" "pre-rollback" }}
 {{- /* The check comes before the Secret. */}}
-{{- $keyless := omit (include "anode.config" . | fromYaml) "key-file" "encryption" | toYaml }}
+{{- $keyless := set (omit (include "anode.config" . | fromYaml) "key-file") "encryption" "off" | toYaml }}
 {{- range $job, $hooks := dict "check" "pre-install,pre-upgrade" "drain" $before "replace" "post-upgrade,post-rollback" "settle" "post-install,post-upgrade,post-rollback" }}
 ---
 apiVersion: batch/v1

@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,14 +20,18 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/base/adminsock"
 	"github.com/anodekv/anode/internal/test/launch"
 )
 
 const (
 	// patience limits every wait.
-	patience = 90 * time.Second
-	servers  = "127.0.0.1:7000,127.0.0.1:7100,127.0.0.1:7200"
-	keyFile  = "replica: 00112233445566778899aabbccddeeff\nclient: ffeeddccbbaa99887766554433221100\n"
+	patience     = 90 * time.Second
+	servers      = "127.0.0.1:7000,127.0.0.1:7100,127.0.0.1:7200"
+	clientKeyHex = "ffeeddccbbaa99887766554433221100"
+	keyFile      = "replica: 00112233445566778899aabbccddeeff\nclient: " + clientKeyHex + "\n"
+	// modeVariable is the setting encryption of all nodes of a test, if it has one.
+	modeVariable = "COMPAT_ENCRYPTION"
 	// buildsVariable tells a test in its namespaces where the two builds are.
 	buildsVariable = "COMPAT_BUILDS"
 )
@@ -53,6 +59,9 @@ func eachRelease(t *testing.T, applies func(release) bool, test func(t *testing.
 			old, now := r.build(t), current(t)
 			cmd := exec.Command(os.Args[0], "-test.v", "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
 			cmd.Env = append(os.Environ(), buildsVariable+"="+strings.Join([]string{old.source, old.anode, now.source, now.anode}, ":"))
+			if r.basic || r.dumpsOnly { // they cannot read what is encrypted
+				cmd.Env = append(cmd.Env, modeVariable+"=off")
+			}
 			cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
 			out, err := cmd.CombinedOutput()
 			if t.Logf("%s", out); err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()) {
@@ -73,11 +82,12 @@ type cluster struct {
 	t     *testing.T
 	dir   string
 	nodes [3]*launch.Process
+	mode  string // the setting encryption, or empty
 }
 
 // newCluster writes the files of a cluster with offloads. It starts no node.
 func newCluster(t *testing.T, shards int) *cluster {
-	c := &cluster{t: t, dir: t.TempDir()}
+	c := &cluster{t: t, dir: t.TempDir(), mode: os.Getenv(modeVariable)}
 	c.write("keys", keyFile)
 	c.write("anode.yaml", fmt.Sprintf("cluster: 1\nshards: %d\noffload: on\nelection-timeout: 500ms\nadmin-pprof: true\nkey-file: %s\n"+
 		"nodes: [{name: n0, host: 127.0.0.1, port: 7000}, {name: n1, host: 127.0.0.1, port: 7100}, {name: n2, host: 127.0.0.1, port: 7200}]\n",
@@ -125,6 +135,9 @@ func adminAddr(i int) string { return fmt.Sprintf("127.0.0.1:%d", 7070+i) }
 func (c *cluster) command(ctx context.Context, b build, args ...string) *exec.Cmd {
 	env := []string{"PATH=" + os.Getenv("PATH"), "ANODE_SERVERS=" + servers, "ANODE_KEY_FILE=" + c.path("keys"),
 		"ANODE_TIMEOUT=" + patience.String(), "ANODE_NODE=n0", "ANODE_DATA_DIR=" + c.dataDir(0)}
+	if c.mode != "" {
+		env = append(env, "ANODE_ENCRYPTION="+c.mode)
+	}
 	for len(args) > 0 && strings.HasPrefix(args[0], "ANODE_") {
 		env, args = append(env, args[0]), args[1:]
 	}
@@ -233,12 +246,22 @@ func (c *cluster) await(what string, check func() error) {
 
 // ask sends a request to the admin endpoint of a node.
 func ask(i int, method, path, body string) (code int, header http.Header, answer string, err error) {
+	code, header, answer, err = askBy(new(net.Dialer).DialContext, i, method, path, body)
+	socket, _ := url.PathUnescape(header.Get(adminsock.PathHeader))
+	if socket == "" {
+		return code, header, answer, err
+	}
+	// The port only reads, and has named the socket for commands.
+	return askBy(func(ctx context.Context, _, _ string) (net.Conn, error) { return adminsock.Dial(ctx, socket) }, i, method, path, body)
+}
+
+func askBy(dial func(ctx context.Context, network, addr string) (net.Conn, error), i int, method, path, body string) (code int, header http.Header, answer string, err error) {
 	r, err := http.NewRequest(method, "http://"+adminAddr(i)+path, strings.NewReader(body))
 	if err != nil {
 		return 0, nil, "", err
 	}
 	r.Header.Set("Content-Type", "application/json")
-	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}).Do(r)
+	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial}, Timeout: patience}).Do(r)
 	if err != nil {
 		return 0, nil, "", err
 	}

@@ -117,7 +117,9 @@ func TestDumpsWithoutReservedKeys(t *testing.T) {
 func (c *cluster) redis(b build, env ...string) (db *redis.Client, stop func()) {
 	c.t.Helper()
 	server := c.spawn(b, "redis.log", append(env, "redis")...)
-	db = redis.NewClient(&redis.Options{Addr: "127.0.0.1:6379", MaxRetries: -1, ReadTimeout: 2 * patience, WriteTimeout: patience})
+	// A server without a password accepts any for the user "default".
+	db = redis.NewClient(&redis.Options{Addr: "127.0.0.1:6379", Username: "default", Password: clientKeyHex,
+		MaxRetries: -1, ReadTimeout: 2 * patience, WriteTimeout: patience})
 	c.await("the Redis server answers", func() error { return db.Ping(context.Background()).Err() })
 	return db, func() {
 		db.Close()

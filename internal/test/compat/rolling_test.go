@@ -67,6 +67,9 @@ func TestRollingUpgrade(t *testing.T) {
 		c.awaitNewestLevel()
 		b.awaitProgress()
 		began := time.Now()
+		if out := c.run(now, "status"); !r.basic && !strings.Contains(out, "encryption: on;") {
+			t.Errorf("a cluster that has run without the setting does not have encryption: on:\n%s", out)
+		}
 		if r.basic {
 			b.switchTo("on", now)
 			c.await("the status names the old programs", func() error {

@@ -32,6 +32,7 @@ const (
 	value  = "a value that nobody on the way may read"
 	config = `cluster: %d
 key-file: keys
+encryption: off
 memory-limit: 512MiB
 offload: auto
 commit: log

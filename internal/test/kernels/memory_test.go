@@ -18,7 +18,7 @@ const (
 	group = "/sys/fs/cgroup/node/"
 	// loneConfig has no journal, because the disk of the guest is in its memory.
 	loneConfig = "{cluster: 9, replicas: 1, shards: 1, offload: off, durability: memory, election-timeout: 1m, " +
-		"nodes: [{name: n3, host: " + controlGuest + ", port: 7000}]}"
+		"encryption: off, nodes: [{name: n3, host: " + controlGuest + ", port: 7000}]}"
 )
 
 // A node without memory-limit follows what its process can get. It refuses writes in time, although

@@ -70,5 +70,5 @@ func socketError(err *fs.PathError) error {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		hint = "no node listens there; start it"
 	}
-	return fmt.Errorf("cannot %w\nHint: with encryption: required, commands go to this socket; %s", err, hint)
+	return fmt.Errorf("cannot %w\nHint: commands go to this socket; %s", err, hint)
 }

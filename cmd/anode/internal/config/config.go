@@ -36,7 +36,7 @@ type File struct {
 	Commit keyword `key:"commit"`
 	// KeyFile has the keys of the cluster. Without it, the node serves everybody who reaches it.
 	KeyFile filePath `key:"key-file"`
-	// Encryption is off, on or required.
+	// Encryption is off, on or required. See [File.defaultEncryption].
 	Encryption wire.Encryption `key:"encryption"`
 	// Shards is the number of shards. 0 stands for the length of Groups, or 1.
 	Shards   int    `key:"shards"`
@@ -88,6 +88,9 @@ type File struct {
 
 	// stored is the layout in the data directory, if a shard has served there.
 	stored *directory.Directory
+	// provisional: Encryption is that of a new cluster, and an older one may have another mode.
+	// inherited: Encryption is off because the running nodes have chosen that.
+	provisional, inherited bool
 }
 
 // Node is one node of the file.
@@ -148,10 +151,14 @@ func LoadServe(path string, flags map[string]string) (Settings, error) {
 	f.matchNode()
 	f.complete(path == "")
 	unset, recalled := s.recall(&f)
+	if slices.Contains(unset, "encryption") {
+		f.defaultEncryption()
+	}
 	unread := len(s.mistakes)
 	c, err := f.server(&s.findings)
 	s.join(err)
-	redis := f.redis(&s.mistakes)
+	c.LoopbackOnly = f.KeyFile == "" && slices.Contains(unset, "encryption")
+	redis := f.redis(&s.findings)
 	f.checkHosts(&s.findings)
 	f.checkPorts(&s.findings, &c, redis.Listen)
 	s.forgetEchoes(unread)
@@ -203,7 +210,7 @@ func (f *File) server(found *findings) (server.Config, error) {
 		WatchHistory: int64(f.WatchHistory),
 		MemoryLimit:  int64(f.MemoryLimit), StopWait: f.StopWait, FeatureLevel: wire.Level(f.FeatureLevel), Admin: f.admin(),
 		BPFDir: string(f.BPFDir), NativeXDP: f.NativeXDP, EarlyCommits: f.Commit == admin.CommitTapir,
-		Zone: f.Zone, FoundingWait: foundingWait, Encryption: f.Encryption,
+		Zone: f.Zone, FoundingWait: foundingWait, Encryption: f.Encryption, Provisional: f.provisional,
 	}
 	c.Address, c.Join = f.addresses(&m)
 	c.Timing.Heartbeat, c.Timing.Election = wire.Duration(f.Heartbeat), wire.Duration(f.Election)

@@ -139,23 +139,22 @@ nodes:
 # zone: ""
 
 # Keys of the cluster; "anode config keys" creates them. Without keys, everybody who
-# reaches a node can read and write.
+# reaches a node can read and write. Beyond loopback, that needs "encryption: off".
 key-file: ` + exampleKeyFile + `
 
 # With required, nodes and clients encrypt all keys and values. With on, holders of the
-# client key may also send plaintext. With off, or without this line,
-# nothing is encrypted, and there are no users. docs/access.md says how to switch a cluster.
+# client key may also send plaintext. With off, nothing is encrypted, and there are no users.
+# docs/access.md says how to switch a cluster, and which mode a node without this line has.
 encryption: required
 
-# HTTP endpoint for operators and Prometheus, or "off". It needs no key. It is read-only
-# if encryption is required; otherwise keep it on loopback. Nodes on one host need
-# different addresses.
+# HTTP endpoint for operators and Prometheus, or "off". It needs no key, and only reads:
+# commands go to admin.sock in data-dir. Nodes on one host need different addresses.
 %s
 # admin-pprof: false        # profiles at /debug/pprof/
 
-# Address for Redis clients, such as 127.0.0.1:6379. With encryption: required, clients
-# must log in, and other addresses than loopback need TLS. The password of "default" is
-# the line "redis-password: TEXT" in the key file, or else the client key.
+# Address for Redis clients, such as 127.0.0.1:6379. With a key file, clients must log in.
+# The password of "default" is the line "redis-password: TEXT" in that file, or else the
+# client key. With encryption: required, other addresses than loopback need TLS.
 # redis: off
 # tls-cert: ""              # certificate chain of the Redis server, in PEM
 # tls-key: ""

@@ -45,7 +45,7 @@ func (f *File) kept() []kept {
 		return text(abs, p != "" && err == nil)
 	}
 	return []kept{
-		{"encryption", &f.Encryption, text(f.Encryption, f.Encryption != wire.EncryptionOff)},
+		{"encryption", &f.Encryption, text(f.Encryption, f.inherited || f.Encryption != wire.EncryptionOff && !f.provisional)},
 		{"key-file", &f.KeyFile, path(f.KeyFile)},
 		// It is the default, and is kept for a downgrade to a version with a weaker one.
 		{"durability", &f.Durability, text(f.Durability, string(f.Durability) == server.Sync.String())},
@@ -120,19 +120,23 @@ func (s *Settings) Restore() error {
 func (s *Settings) KeyFile() string { return string(s.file.KeyFile) }
 
 // Learn raises the settings that are left out to the strongest ones among some nodes, and keeps
-// them. It returns those that it has raised, as in a file.
+// them. It returns those that it has changed, as in a file. There are no nodes in a new cluster.
 func (s *Settings) Learn(nodes []*status.Node) (learned []string, err error) {
 	f, before := &s.file, s.file.kept()
+	if mode := inheritedMode(nodes); f.provisional {
+		f.Encryption = mode
+	} else if !s.IsSet("encryption") && f.KeyFile != "" {
+		f.Encryption = max(f.Encryption, mode)
+	}
+	if err := s.Redis.CheckEncryption("redis", f.Encryption == wire.EncryptionRequired); err != nil {
+		return nil, err
+	}
+	f.inherited = !s.IsSet("encryption") && f.KeyFile != "" && f.Encryption == wire.EncryptionOff
+	f.provisional, s.Server.Provisional = false, false
 	for _, n := range nodes {
-		if mode, _ := parseEncryption(n.Encryption); !s.IsSet("encryption") { // older versions report none
-			f.Encryption = max(f.Encryption, mode)
-		}
 		if n.LossWindow > 0 && !s.IsSet("loss-window") {
 			f.LossWindow = min(f.LossWindow, time.Duration(n.LossWindow))
 		}
-	}
-	if s.Redis.Listen != "" && f.Encryption == wire.EncryptionRequired && s.Server.Encryption != f.Encryption {
-		return nil, errors.New("the cluster has encryption: required, with which Redis clients must log in: set encryption: required")
 	}
 	s.Server.Encryption, s.Server.LossWindow = f.Encryption, f.LossWindow
 	for i, k := range f.kept() {

@@ -35,7 +35,9 @@ type Redis struct {
 }
 
 // NewRedis returns a Redis server that listens at addr. name is that of the flag or setting.
-// required is set for the server of a node with encryption: required.
+// required says that the cluster is known to have encryption: required.
+//
+// A server with a key always has a password. Otherwise it would lend its key to all local users.
 func NewRedis(name, addr string, c Client, required bool) (r Redis, err error) {
 	a, err := input.HostPort(addr, "redis")
 	if err != nil {
@@ -55,7 +57,7 @@ func NewRedis(name, addr string, c Client, required bool) (r Redis, err error) {
 		return Redis{}, err
 	}
 	// The key of the server is a password only where no network carries it in clear.
-	if r.Password == "" && (required || r.Public && r.TLS != nil) {
+	if r.Password == "" && (!r.Public || r.TLS != nil) {
 		r.Password, r.AlsoPassword = hex.EncodeToString(c.Key), hex.EncodeToString(c.AlsoKey)
 	}
 	if r.Password == "" && r.Public {
@@ -74,7 +76,7 @@ func (r *Redis) CheckEncryption(name string, required bool) error {
 }
 
 // redis returns the Redis server of a node.
-func (f *File) redis(m *mistakes) (r Redis) {
+func (f *File) redis(found *findings) (r Redis) {
 	if f.Redis == "" || f.Redis == RedisOff {
 		return r
 	}
@@ -83,10 +85,13 @@ func (f *File) redis(m *mistakes) (r Redis) {
 		node: nodeHints{f.DataDir, f.Cluster},
 	}).client()
 	if err == nil {
-		r, err = NewRedis("redis", string(f.Redis), c, f.Encryption == wire.EncryptionRequired)
-		m.join(err)
-	} else if len(*m) == 0 { // otherwise it has been reported
-		m.join(err)
+		r, err = NewRedis("redis", string(f.Redis), c, f.Encryption == wire.EncryptionRequired && !f.provisional)
+		found.join(err)
+	} else if len(found.mistakes) == 0 { // otherwise it has been reported
+		found.join(err)
+	}
+	if err := r.CheckEncryption("redis", f.provisional); err != nil {
+		found.warn("unless the running nodes have another mode of encryption, the node will stop: %v", err)
 	}
 	return r
 }

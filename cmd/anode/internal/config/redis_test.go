@@ -24,7 +24,9 @@ func wrongRedis(t *testing.T) string {
 	keys, password := "key-file: "+write(t, "keys", text)+"\n", "key-file: "+write(t, "keys", text+"redis-password: sixteen characters")+"\n"
 	const near, far, required = "redis: 127.0.0.1:6379\n", "redis: 0.0.0.0:6379\n", "encryption: required\n"
 	for file, want := range map[string]string{
-		near + keys:                      "passwords: ,",
+		near:                             "passwords: ,",
+		near + keys:                      "passwords: " + client + "," + also,
+		near + keys + "encryption: off":  "passwords: " + client + "," + also,
 		near + keys + required:           "passwords: " + client + "," + also,
 		near + password + required:       "passwords: sixteen characters,",
 		far + password:                   "passwords: sixteen characters,",

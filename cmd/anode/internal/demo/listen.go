@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"strconv"
 	"time"
 
@@ -36,7 +37,7 @@ type Listener struct {
 	Nodes, Shards int
 	Offload       offload.Mode
 	Log           *slog.Logger
-	// Events is where it says that it has created the key file.
+	// Events gets notes for the user, such as that the key file was created.
 	Events io.Writer
 }
 
@@ -53,6 +54,14 @@ func (l *Listener) Run(ctx context.Context, ready func(Endpoints, *local.Cluster
 	cfg, err := l.config()
 	if err != nil {
 		return err
+	}
+	if cfg.Admin != nil {
+		if cfg.Sockets, err = os.MkdirTemp("", "anode-"); err == nil {
+			defer func() { _ = os.RemoveAll(cfg.Sockets) }()
+			cfg.Sockets, _ = filepath.Abs(cfg.Sockets) // it fails only without a working directory
+		} else {
+			fmt.Fprintf(l.Events, "The nodes take no commands such as 'anode offload': %v\n", err)
+		}
 	}
 	cluster, err := local.Start(ctx, cfg)
 	if err != nil {
@@ -113,8 +122,7 @@ func (l *Listener) config() (cfg local.Config, err error) {
 	if keys.Replica == [wire.KeySize]byte{} {
 		return cfg, fmt.Errorf("key file %s has no replica key: nodes need both keys", l.KeyFile)
 	}
-	// Programs with an older client library can still use it, and the admin port takes commands.
-	cfg.Keys, cfg.Encryption = local.Keys{Replica: keys.Replica, Client: keys.Client}, wire.EncryptionOn
+	cfg.Keys, cfg.Encryption = local.Keys{Replica: keys.Replica, Client: keys.Client}, wire.EncryptionRequired
 	return cfg, nil
 }
 

@@ -83,8 +83,6 @@ type Node struct {
 	// Open means that there are no keys.
 	Open       bool
 	Encryption wire.Encryption
-	// Admin is the address of the admin endpoint, or empty.
-	Admin string
 	// BatchBytes and DatagramBytes are as in the file. 0 depends on the interface.
 	BatchBytes, DatagramBytes int
 }

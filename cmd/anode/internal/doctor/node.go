@@ -21,7 +21,7 @@ func TargetOf(ctx context.Context, c server.Config) (t Target, err error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	t.Node = &Node{DataDir: c.DataDir, Durability: c.Durability, Replicas: len(c.Topology.ReplicasOn(c.Name)), Open: c.Keys.Open(), BatchBytes: c.Limits.BatchBytes, DatagramBytes: c.DatagramBytes}
-	t.Node.Encryption, t.Node.Admin = c.Encryption, c.Admin.Addr
+	t.Node.Encryption = c.Encryption
 	if c.Offload != offload.Off {
 		t.Node.BPFDir, t.Node.NativeXDP = c.BPFDir, c.NativeXDP
 	}

@@ -52,7 +52,19 @@ func (c *Cluster) encryptionLine() (text string, warn bool) {
 	if len(modes) > 1 {
 		return strings.Join(modes, "; ") + "; give all nodes the same, because the weakest counts" + AccessWords(&sum), true
 	}
-	return sum.Encryption + AccessWords(&sum), sum.ClearClients > 0
+	return sum.Encryption + AccessWords(&sum) + LastSteps(&sum), sum.ClearClients > 0
+}
+
+// LastSteps says how to get from encryption: on to required. It is empty for the other modes.
+func LastSteps(a *admin.AccessStatus) string {
+	const require = "write `encryption: required` on all nodes, and restart one after the other"
+	switch {
+	case a.Encryption != wire.EncryptionOn.String():
+		return ""
+	case a.ClearClients > 0:
+		return "; to refuse plaintext, upgrade these clients, then " + require
+	}
+	return "; to refuse plaintext, " + require
 }
 
 // AccessWords describes clear clients, failed logins and denials, to follow the mode of encryption.

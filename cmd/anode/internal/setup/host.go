@@ -37,7 +37,6 @@ node: %q
 join: %q
 data-dir: /var/lib/anode
 key-file: /etc/anode/keys
-encryption: required
 `
 
 // Host is what an operator has said about this host. It has either Hosts or Join.
@@ -112,12 +111,12 @@ func (h *Host) Write(ctx context.Context, dir string, group int) (newKeys bool, 
 	return newKeys, errors.Join(os.Rename(usedKeys, keys), os.Rename(stagedFile, file), fsync.Dir(dir))
 }
 
-// sameSettings compares two files without their comments. Earlier versions wrote no encryption for
-// a node that joins.
+// sameSettings compares two files without their comments. Earlier versions wrote the mode of
+// encryption for a node that joins.
 func sameSettings(present, wanted string) bool {
 	have, unread := config.JSON(present)
 	want, _ := config.JSON(wanted) // this package has written it
-	return unread == nil && (have == want || strings.Contains(have, `"join":`) && have == strings.Replace(want, `"encryption":"required",`, "", 1))
+	return unread == nil && (have == want || strings.Contains(have, `"join":`) && want == strings.Replace(have, `"encryption":"required",`, "", 1))
 }
 
 // createKeys writes new keys on the first host only. Hosts with different keys would wait for each

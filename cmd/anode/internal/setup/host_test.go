@@ -75,6 +75,9 @@ func TestHostsGetTheKeysOfTheFirst(t *testing.T) {
 		if c := s.Server; err != nil || c.Name != h.Node || c.Zone != h.Zone || c.Encryption != wire.EncryptionRequired {
 			t.Errorf("%s: node %q, zone %q, %v, %v", h.Node, c.Name, c.Zone, c.Encryption, err)
 		}
+		if s.IsSet("encryption") == (h.Join != "") {
+			t.Errorf("%s: only a node that joins takes the mode of its cluster", h.Node)
+		}
 		h.Zone = "other"
 		if _, err := h.Write(t.Context(), dir, os.Getegid()); err == nil || !strings.Contains(err.Error(), "has other settings") {
 			t.Errorf("%s: %v", h.Node, err)
