@@ -13,6 +13,7 @@ import (
 	"github.com/anodekv/anode/internal/access/baseport"
 	"github.com/anodekv/anode/internal/access/login"
 	"github.com/anodekv/anode/internal/base/env"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/client/conn"
 	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/transport"
@@ -227,7 +228,7 @@ func (n *monitored) read(name string, frames []wire.Frame) (refused bool) {
 		case f.Kind == wire.KindStatusReply:
 			refused = n.take(parts, f.Body) || refused
 			if a := n.answer; a != nil && a.Node != nil && a.Name != name {
-				n.answer, n.resolved = &NodeStatus{Err: fmt.Errorf("%w: node %s has its address", ErrSilent, a.Name)}, false
+				n.answer, n.resolved = &NodeStatus{Err: printable.Errorf("%w: node %s has its address", ErrSilent, a.Name)}, false
 			}
 		}
 	}

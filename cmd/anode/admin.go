@@ -14,6 +14,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 )
@@ -48,7 +49,7 @@ func adminAddresses(cmd *cobra.Command) ([]string, error) {
 			return nil, err
 		}
 	}
-	if mayUseInstalled(cmd, "admin", "ANODE_ADMIN") && !acceptsTCP(admin.DefaultAddr) {
+	if usesInstalled(cmd, "admin", "ANODE_ADMIN") {
 		path = installedFile
 	}
 	return config.LoadAdmin(path, addrs)
@@ -98,7 +99,7 @@ func problemLines(all []admin.Problem) (lines []string) {
 		if !since.IsZero() {
 			line += " (since " + since.Local().Format(time.DateTime) + ")"
 		}
-		lines = append(lines, line)
+		lines = append(lines, printable.Line(line))
 	}
 	return lines
 }
@@ -111,6 +112,6 @@ func unreadyLines(all []admin.Problem) []string {
 // printAccess prints for a node that encrypts what its clients do.
 func printAccess(out io.Writer, n *admin.NodeStatus) {
 	if a := &n.Access; a.Encryption != "" && a.Encryption != wire.EncryptionOff.String() {
-		fmt.Fprintf(out, "\nnode %s: encryption %s%s%s\n", n.Node, a.Encryption, overview.AccessWords(a), overview.LastSteps(a))
+		printable.Fprintf(out, "\nnode %s: encryption %s%s%s\n", n.Node, a.Encryption, overview.AccessWords(a), overview.LastSteps(a))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/shard/backupage"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -44,15 +45,15 @@ func (r *backupRun) print(of *backup.Report) error {
 	}
 	printGaps(warnings, result.Gaps)
 	for _, err := range of.Damaged {
-		fmt.Fprintln(warnings, "warning:", err)
+		fmt.Fprintln(warnings, "warning:", printable.Lines(err.Error()))
 	}
 	if err := r.stranded(of); err != nil && r.mode == backupage.Once {
-		fmt.Fprintln(warnings, "warning:", err)
+		fmt.Fprintln(warnings, "warning:", printable.Lines(err.Error()))
 	}
 	var lines []string
 	switch {
 	case of.Shards == 0:
-		lines = append(lines, "because node "+r.node.Name+" has none at present")
+		lines = append(lines, "because node "+printable.Line(r.node.Name)+" has none at present")
 	case len(of.Times) == 0:
 		lines = append(lines, "but no time can be restored yet: back up the nodes with the other shards")
 	default:

@@ -16,6 +16,8 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
+	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/shard/remote"
 	"github.com/anodekv/anode/internal/txn/directory"
@@ -155,6 +157,7 @@ func (c *change) propose(ctx context.Context) (membership.State, *membership.Pro
 		}
 		var p *membership.Proposal
 		if err == nil {
+			c.request.Nodes = nodeNames(c.request.Nodes, s.Directory)
 			p, err = membership.Propose(s, c.request)
 		}
 		switch {
@@ -165,6 +168,18 @@ func (c *change) propose(ctx context.Context) (membership.State, *membership.Pro
 		}
 		wait.Sleep(ctx, lookEvery)
 	}
+}
+
+// nodeNames splits the arguments that are lists of names. A stored name can look like a list.
+func nodeNames(args []string, d *directory.Directory) (names []string) {
+	for _, arg := range args {
+		if _, stored := d.Node(arg); stored {
+			names = append(names, arg)
+		} else {
+			names = append(names, input.List(arg)...)
+		}
+	}
+	return names
 }
 
 // agree asks the operator. That can take long, so it then checks the plan again.
@@ -282,7 +297,7 @@ func (c *change) remove(ctx context.Context, read *directory.Directory, names []
 	}
 	for _, name := range names {
 		if n, _ := stored.Node(name); !n.Removed {
-			return fmt.Errorf("another node has just joined as %s, and stays\nHint: repeat the command to remove that one, too", name)
+			return printable.Errorf("another node has just joined as %s, and stays\nHint: repeat the command to remove that one, too", name)
 		}
 	}
 	return nil
@@ -307,7 +322,7 @@ func checkFree(ctx context.Context, ports []membership.Port) error {
 	}
 	all.Wait()
 	if i := slices.Index(taken, true); i >= 0 {
-		return fmt.Errorf("%v would listen at %v on %s, and that port is in use\nHint: move what listens there, perhaps the node's admin endpoint or Redis server, "+
+		return printable.Errorf("%v would listen at %v on %s, and that port is in use\nHint: move what listens there, perhaps the node's admin endpoint or Redis server, "+
 			"or choose fewer shards", ports[i].Shard, ports[i].Addr, ports[i].Node)
 	}
 	return nil

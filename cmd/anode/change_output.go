@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 // progressEvery is how often the progress is printed where no bar can be drawn, unless a shard
@@ -32,7 +33,7 @@ func (o *changeOutput) plan(p *membership.Proposal) error {
 		}{"plan", p})
 	}
 	for _, line := range p.Lines() {
-		if _, err := fmt.Println(line); err != nil {
+		if _, err := fmt.Println(printable.Line(line)); err != nil {
 			return err
 		}
 	}
@@ -80,7 +81,7 @@ func (o *changeOutput) done(complete bool, text string) error {
 		}{"done", complete, text})
 	}
 	o.clearBar()
-	_, err := fmt.Println(text)
+	_, err := fmt.Println(printable.Line(text))
 	return err
 }
 

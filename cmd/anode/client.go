@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"os/signal"
@@ -20,6 +21,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/setup"
 	"github.com/anodekv/anode/internal/access/keyfile"
 	"github.com/anodekv/anode/internal/access/login"
+	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/txn"
 )
@@ -49,14 +51,10 @@ func loadClient(cmd *cobra.Command) (config.Client, error) {
 	if err != nil {
 		return config.Client{}, err
 	}
-	flags := changed(cmd, "servers", "key-file", "timeout", "transport", "tls-cert", "tls-key")
-	c, err := config.LoadClient(path, flags)
-	if err == nil && mayUseInstalled(cmd, "servers", "ANODE_SERVERS") {
-		// Whatever else listens at the default address goes first, such as a demo.
-		if own, unread := config.LoadClient(installedFile, flags); refused(&c) || slices.Contains(own.Servers, keyfile.DefaultServer) {
-			c, err = own, unread
-		}
+	if usesInstalled(cmd, "servers", "ANODE_SERVERS") {
+		path = installedFile
 	}
+	c, err := config.LoadClient(path, changed(cmd, "servers", "key-file", "timeout", "transport", "tls-cert", "tls-key"))
 	printWarnings(c.Warnings)
 	return c, err
 }
@@ -64,14 +62,20 @@ func loadClient(cmd *cobra.Command) (config.Client, error) {
 // installedFile is the configuration file that `anode setup` writes.
 var installedFile = filepath.Join(setup.Dir, "anode.yaml")
 
-// mayUseInstalled reports whether this host is set up as a node, and neither a file, nor a flag or
-// its variable tells the command whom to ask.
-func mayUseInstalled(cmd *cobra.Command, flag, variable string) bool {
-	if cmd.Flag("config").Value.String() != "" || cmd.Flags().Changed("config") || cmd.Flags().Changed(flag) || os.Getenv(variable) != "" {
+// isInstalled reports whether this host is set up as a node.
+func isInstalled() bool {
+	_, err := os.Stat(installedFile)
+	return err == nil || errors.Is(err, fs.ErrPermission)
+}
+
+// usesInstalled reports whether this host is set up as a node, and neither a file, nor a flag or
+// its variable tells the command whom to ask. The default addresses do not count then, because any
+// user can listen there.
+func usesInstalled(cmd *cobra.Command, flag, variable string) bool {
+	if cmd.Flag("config").Value.String() != "" || cmd.Flags().Changed("config") || cmd.Flags().Changed(flag) || input.Word(os.Getenv(variable)) != "" {
 		return false
 	}
-	_, err := os.Stat(installedFile)
-	return err == nil
+	return isInstalled()
 }
 
 func clientConfig(c *config.Client) client.Config {

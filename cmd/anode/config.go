@@ -9,6 +9,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -61,12 +62,12 @@ Exit codes:
 				})
 			}
 			if len(c.Topology.Groups) == 0 {
-				fmt.Printf("%s: ok: node %s, which joins a cluster\n", args[0], c.Name)
+				printable.Fprintf(os.Stdout, "%s: ok: node %s, which joins a cluster\n", args[0], c.Name)
 			} else {
-				fmt.Printf("%s: ok: node %s of %d, %d %s\n", args[0], c.Name, len(c.Topology.Nodes), shards, overview.Plural(shards, "shard", "shards"))
+				printable.Fprintf(os.Stdout, "%s: ok: node %s of %d, %d %s\n", args[0], c.Name, len(c.Topology.Nodes), shards, overview.Plural(shards, "shard", "shards"))
 			}
 			for _, setting := range s.Recalled {
-				fmt.Println("kept by the data directory:", setting)
+				fmt.Println("kept by the data directory:", printable.Line(setting))
 			}
 			if c.Keys.Open() {
 				fmt.Fprintln(os.Stderr, "warning: key-file is not set, so everybody who reaches the node can read and write")

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/logqueue"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 // flushWait is how long a process that ends waits for its last lines.
@@ -48,7 +49,7 @@ func asDaemon(cmd *cobra.Command) (context.Context, context.CancelFunc, *slog.Lo
 
 // newLog returns a log in the format of --output.
 func newLog(w io.Writer, output string) *slog.Logger {
-	if output == "json" {
+	if w = printable.Quoted(w); output == "json" {
 		return slog.New(slog.NewJSONHandler(w, nil))
 	}
 	return slog.New(slog.NewTextHandler(w, nil))

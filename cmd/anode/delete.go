@@ -42,7 +42,7 @@ run the command again. Keys that other clients write meanwhile can stay.` + reco
 				})
 			}
 			return withWrite(cmd, func(ctx context.Context, db *client.Client) error {
-				hint, err := hintAtPrefix(ctx, db, keys)
+				hint, err := hintAtPrefix(ctx, cmd, db, keys)
 				if err != nil {
 					return err
 				}

@@ -15,6 +15,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/demo"
 	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/offload"
@@ -25,6 +26,9 @@ const (
 	maxDemoTime   = time.Hour
 	maxDemoNodes  = 9
 	maxDemoShards = 64
+	// installedDemoAdmin replaces the default admin address on a host that is set up as a node.
+	// Commands for that node must not reach a demo while the node is down.
+	installedDemoAdmin = "127.0.0.1:7170"
 )
 
 func demoCommand() *cobra.Command {
@@ -52,6 +56,9 @@ need no key, so nothing is encrypted. With --key-file it requires encryption,
 Redis clients must log in, and 'anode user' works. It creates a key file that
 does not exist.
 
+On a host with /etc/anode/anode.yaml, commands reach the demo only with
+--servers or ANODE_SERVERS, and its admin address is ` + installedDemoAdmin + `.
+
 Exit codes:
   0  all checks passed, or the cluster of --listen was stopped
   1  failure, or a check failed`,
@@ -76,6 +83,9 @@ Exit codes:
 			if l.Listen != "" {
 				if l.KeyFile, err = input.Path(l.KeyFile); err != nil {
 					return fmt.Errorf("--key-file: %w", err)
+				}
+				if isInstalled() && !cmd.Flags().Changed("admin") {
+					l.Admin = installedDemoAdmin
 				}
 				l.Nodes, l.Shards, l.Offload, l.Log, l.Events = cfg.Nodes, cfg.Shards, offloads, log, os.Stderr
 				return explainStart(l.Run(ctx, func(at demo.Endpoints, c *local.Cluster) error {
@@ -144,7 +154,7 @@ func serveDemo(ctx context.Context, cmd *cobra.Command, l *demo.Listener, at dem
 			fmt.Fprintf(progressWriter(), "The Redis protocol is off: %v\n", err)
 		}
 	}
-	if err := printEndpoints(cmd, l, at); err != nil {
+	if err := printEndpoints(cmd, l, at, &r); err != nil {
 		return err
 	}
 	fmt.Fprintf(progressWriter(), "offloads: %s\n", cluster.Offload(ctx))
@@ -155,20 +165,35 @@ func serveDemo(ctx context.Context, cmd *cobra.Command, l *demo.Listener, at dem
 }
 
 // printEndpoints prints where the cluster serves and, on a terminal, how to use it.
-func printEndpoints(cmd *cobra.Command, l *demo.Listener, at demo.Endpoints) error {
+func printEndpoints(cmd *cobra.Command, l *demo.Listener, at demo.Endpoints, redis *config.Redis) error {
 	servers := strings.Join(at.Servers, ",")
+	if isInstalled() {
+		fmt.Fprintf(os.Stderr, "This host has %s, which commands use. To reach the demo they need --servers %s, or ANODE_SERVERS.\n",
+			installedFile, printable.Shell(servers))
+	}
 	if err := printResult(cmd, at, "%s\n", servers); err != nil {
 		return err
 	}
-	keys := ""
+	lines := []string{"export ANODE_SERVERS=" + printable.Shell(servers)}
+	if len(at.Admin) > 0 && (isInstalled() || at.Admin[0] != admin.DefaultAddr) {
+		lines = append(lines, "export ANODE_ADMIN="+printable.Shell(at.Admin[0]))
+	}
 	if l.KeyFile != "" {
-		keys = "  export ANODE_KEY_FILE=" + l.KeyFile + "\n"
+		lines = append(lines, "export ANODE_KEY_FILE="+printable.Shell(l.KeyFile))
 	}
-	fmt.Fprintf(progressWriter(), "%d nodes with %d shards are ready. Press Ctrl-C to stop them. In another terminal:\n"+
-		"  export ANODE_SERVERS=%s\n%s  anode put greeting hello\n  anode get greeting\n", l.Nodes, l.Shards, servers, keys)
+	lines = append(lines, "anode put greeting hello", "anode get greeting")
+	if at.Redis != "" && redis.Password != "" {
+		line := "client"
+		if redis.RedisPassword != "" {
+			line = "redis-password"
+		}
+		lines = append(lines, `export REDISCLI_AUTH="$(sed -n 's/^`+line+`: *//p' "$ANODE_KEY_FILE")"`)
+	}
 	if at.Redis != "" {
-		fmt.Fprintf(progressWriter(), "  redis-cli -u redis://%s get greeting\n", at.Redis)
+		lines = append(lines, printable.Shell("redis-cli", "-u", "redis://"+at.Redis, "get", "greeting"))
 	}
+	fmt.Fprintf(progressWriter(), "%d nodes with %d shards are ready. Press Ctrl-C to stop them. In another terminal:\n  %s\n",
+		l.Nodes, l.Shards, strings.Join(lines, "\n  "))
 	return nil
 }
 

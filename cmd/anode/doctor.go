@@ -11,6 +11,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/doctor"
 	"github.com/anodekv/anode/internal/base/deprecated"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 func doctorCommand() *cobra.Command {
@@ -96,12 +97,12 @@ Exit codes:
 func reportText(r *doctor.Report) string {
 	out := new(strings.Builder)
 	for _, f := range r.Findings {
-		fmt.Fprintf(out, "%-5s %-17s %s\n", f.State, f.Check, f.Found)
+		printable.Fprintf(out, "%-5s %-17s %s\n", f.State, f.Check, f.Found)
 		if f.Problem != "" {
-			fmt.Fprintf(out, "      problem: %s\n", f.Problem)
+			printable.Fprintf(out, "      problem: %s\n", f.Problem)
 		}
 		if f.Fix != "" {
-			fmt.Fprintf(out, "      fix:     %s\n", f.Fix)
+			printable.Fprintf(out, "      fix:     %s\n", f.Fix)
 		}
 	}
 	return out.String()

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +17,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/cmd/anode/internal/spool"
 	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 const dumpHelp = `Save all keys and values to a new file. Without FILE, or if it is "-", the dump
@@ -179,10 +179,10 @@ func (i *incompleteShard) String() string {
 		return fmt.Sprintf("warning: shard %d is missing: it had no leader, and no node had its data", i.Shard)
 	}
 	if i.Slots != "" {
-		return fmt.Sprintf("warning: shard %d is incomplete: it had no leader, and the copy of node %s is from before slots moved there; "+
+		return printable.Sprintf("warning: shard %d is incomplete: it had no leader, and the copy of node %s is from before slots moved there; "+
 			"the dump can lack all keys of the slots %s, however old they are", i.Shard, i.Node, i.Slots)
 	}
-	return fmt.Sprintf("warning: shard %d is incomplete: it had no leader, and the dump has the copy of node %s; writes after %s are missing",
+	return printable.Sprintf("warning: shard %d is incomplete: it had no leader, and the dump has the copy of node %s; writes after %s are missing",
 		i.Shard, i.Node, i.Until.Format(time.RFC3339Nano))
 }
 
@@ -202,7 +202,7 @@ func printSummary(w io.Writer, output, result string, s *dump.Summary, has backu
 	d := dumpSummary{result, s.Cluster, s.Shards, time.Unix(0, s.Time).UTC(), s.Count, fmt.Sprintf("%x", s.Sum),
 		incompleteShards(&s.Head), len(s.Users), has}
 	if output == "json" {
-		return json.NewEncoder(w).Encode(&d)
+		return printable.JSON(w, &d)
 	}
 	_, err := fmt.Fprintf(w, "%s: %d keys (%s) of cluster %d with %d shards, at %s\n", result,
 		d.Pairs, overview.Bytes(int64(d.KeyBytes+d.ValueBytes)), d.Cluster, d.Shards, d.Time.Format(time.RFC3339Nano))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 // Exit codes other than 0. The help of each command lists those that it uses.
@@ -33,5 +34,5 @@ var prefixes = regexp.MustCompile(`(^|\n|: )anode: `)
 // message returns the text of an error for the terminal. Errors of the client library begin with
 // "anode: " as well. The message has that prefix once.
 func message(err error) string {
-	return "anode: " + prefixes.ReplaceAllString(err.Error(), "$1")
+	return "anode: " + printable.Lines(prefixes.ReplaceAllString(err.Error(), "$1"))
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -9,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
 	"github.com/anodekv/anode/cmd/internal/flagvalue"
 	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 // choice is the value of a flag that accepts one of a few words.
@@ -91,7 +90,7 @@ func configPath(cmd *cobra.Command) (string, error) {
 
 func printWarnings(warnings []string) {
 	for _, w := range warnings {
-		fmt.Fprintln(os.Stderr, "warning:", w)
+		fmt.Fprintln(os.Stderr, "warning:", printable.Line(w))
 	}
 }
 
@@ -120,14 +119,14 @@ func outputOf(cmd *cobra.Command) string { return cmd.Flag("output").Value.Strin
 // printResult prints the result of a command: a value as one line of JSON, or else a text.
 func printResult(cmd *cobra.Command, v any, format string, args ...any) error {
 	if outputOf(cmd) == "json" {
-		return json.NewEncoder(cmd.OutOrStdout()).Encode(v)
+		return printable.JSON(cmd.OutOrStdout(), v)
 	}
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), format, args...)
 	return err
 }
 
 // printJSON prints a value as one line of JSON.
-func printJSON(v any) error { return json.NewEncoder(os.Stdout).Encode(v) }
+func printJSON(v any) error { return printable.JSON(os.Stdout, v) }
 
 // offloadFlag adds --offload, for commands that start nodes.
 func offloadFlag(cmd *cobra.Command, value *string, preset, more string) {
@@ -173,25 +172,6 @@ func changed(cmd *cobra.Command, names ...string) map[string]string {
 		}
 	}
 	return out
-}
-
-// explainFlag adds a hint to the error for an unknown flag, which may be a key or a value. The hint
-// repeats the command line up to there, and names the arguments that follow.
-func explainFlag(cmd *cobra.Command, err error) error {
-	var unknown *pflag.NotExistError
-	if cmd.GroupID != "keys" || !errors.As(err, &unknown) {
-		return err
-	}
-	word := "--" + unknown.GetSpecifiedName()
-	if short := unknown.GetSpecifiedShortnames(); short != "" {
-		word = "-" + short
-	}
-	words := append(cmd.Flags().Args(), word)
-	usage, _, _ := strings.Cut(cmd.Use, "\n") // cas has several
-	if names := strings.Fields(usage)[1:]; len(names) > len(words) {
-		words = append(words, names[len(words):]...)
-	}
-	return fmt.Errorf("%w\nHint: write -- before keys and values that begin with a dash: anode %s -- %s", err, cmd.Name(), strings.Join(words, " "))
 }
 
 // progressWriter returns where to print the progress of a command: standard error if it is a

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 const staleUsage = "read the state of this long ago, up to about 30s; never conflicts with writes"
@@ -23,10 +24,11 @@ func getCommand() *cobra.Command {
 		Short: "Read keys",
 		Long: `Read one or more keys.
 
-The value of a single key is printed as it is, followed by a newline. With
-several keys, each line has a key, a tab and its value. Words with spaces or
-unprintable characters are in double quotes. All keys are read at one point in
-time.` + recordHelp + `
+The value of a single key is printed as it is, followed by a newline. But a
+terminal gets a value with unprintable characters in double quotes, unless you
+pass --raw. With several keys, each line has a key, a tab and its value, and
+words with spaces or unprintable characters are in double quotes. All keys are
+read at one point in time.` + recordHelp + `
 
 Exit codes:
   0  success
@@ -76,6 +78,8 @@ func printGet(keys []string, values [][]byte, output string, raw bool) error {
 		case values[i] == nil: // reported below
 		case raw:
 			_, err = os.Stdout.Write(values[i])
+		case isTerminal(os.Stdout) && printable.Lines(string(values[i])) != string(values[i]):
+			_, err = fmt.Printf("%q\n", values[i])
 		default:
 			_, err = fmt.Printf("%s\n", values[i])
 		}

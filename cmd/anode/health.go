@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -89,6 +90,6 @@ func printChangesOf(ctx context.Context, addr string) {
 		return
 	}
 	for _, line := range changeLines(&s) {
-		fmt.Println("change:", line)
+		fmt.Println("change:", printable.Line(line))
 	}
 }

@@ -81,15 +81,12 @@ func nodeChangeCommand(action membership.Action, short, long string) *cobra.Comm
 		Example: fmt.Sprintf("  anode node %s n4\n  anode node %[1]s n1 n2 --yes", action),
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			q := membership.Request{Action: action}
 			for _, arg := range args {
-				names := input.List(arg)
-				if len(names) == 0 {
+				if len(input.List(arg)) == 0 {
 					return fmt.Errorf("%q is not the name of a node: 'anode node list' shows them", arg)
 				}
-				q.Nodes = append(q.Nodes, names...)
 			}
-			return changeMembers(cmd, q)
+			return changeMembers(cmd, membership.Request{Action: action, Nodes: args})
 		},
 	}
 	if changeFlags(cmd); action != membership.Undrain {

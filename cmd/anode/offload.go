@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
 	"github.com/anodekv/anode/internal/base/deprecated"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
@@ -80,9 +82,9 @@ func printOffloads(r *admin.OffloadReply, output string) error {
 	if output == "json" {
 		return printJSON(deprecated.WithFields(deprecated.Offload, r))
 	}
-	fmt.Printf("node %s: %s\n", r.Node, offloadLine(&r.Offload))
+	printable.Fprintf(os.Stdout, "node %s: %s\n", r.Node, offloadLine(&r.Offload))
 	for _, s := range r.Replicas {
-		fmt.Printf("  shard %d: %s wanted, %s possible\n", uint32(s.Shard), withRead(s.Wanted, s.Reads.Wanted), withRead(s.Offered, s.Reads.Offered))
+		printable.Fprintf(os.Stdout, "  shard %d: %s wanted, %s possible\n", uint32(s.Shard), withRead(s.Wanted, s.Reads.Wanted), withRead(s.Offered, s.Reads.Offered))
 	}
 	return nil
 }

@@ -83,7 +83,7 @@ func hintAtPattern(prefix string) {
 
 // hintAtPrefix returns a hint for the first of some keys that looks like a pattern or a folder and
 // does not exist, or "".
-func hintAtPrefix(ctx context.Context, db *client.Client, keys []string) (string, error) {
+func hintAtPrefix(ctx context.Context, cmd *cobra.Command, db *client.Client, keys []string) (string, error) {
 	i := slices.IndexFunc(keys, func(key string) bool { return strings.Contains(key, "*") || strings.HasSuffix(key, "/") })
 	if i < 0 {
 		return "", nil
@@ -95,8 +95,11 @@ func hintAtPrefix(ctx context.Context, db *client.Client, keys []string) (string
 	prefix := strings.TrimRight(keys[i], "*")
 	if prefix == "" || strings.Contains(prefix, "*") {
 		prefix = "PREFIX"
-	} else {
-		prefix = "'" + strings.ReplaceAll(prefix, "'", `'\''`) + "'"
 	}
-	return fmt.Sprintf("Hint: there is no key %.64q, and keys have no wildcards or folders; to delete all keys with a prefix: anode delete --prefix %s\n", keys[i], prefix), nil
+	words := slices.Concat([]string{"anode", "delete"}, reachFlags(cmd), []string{"--prefix"})
+	if strings.HasPrefix(prefix, "-") {
+		words = append(words, "--")
+	}
+	return fmt.Sprintf("Hint: there is no key %.64q, and keys have no wildcards or folders; to delete all keys with a prefix: %s\n",
+		keys[i], typed(cmd, append(words, prefix)...)), nil
 }

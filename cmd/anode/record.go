@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 // record is one line of output: a key and what a command found or did.
@@ -72,7 +73,7 @@ func printRecords(w io.Writer, output string, records ...record) error {
 		var err error
 		switch {
 		case output == "json":
-			err = json.NewEncoder(w).Encode(r)
+			err = printable.JSON(w, r)
 		case r.result == "absent":
 			_, err = fmt.Fprintf(w, "%s\t(absent)\n", statement.Quote(r.key))
 		case r.value != nil && !r.expires.IsZero():

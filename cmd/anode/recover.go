@@ -13,6 +13,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/internal/base/deprecated"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -199,18 +200,18 @@ func printAccepted(lost []adminclient.LostShard) {
 func lossLine(l *adminclient.LostShard) string {
 	switch {
 	case l.Unentered != "" && l.Accepted:
-		return fmt.Sprintf("shard %d no longer waits for the disks of %s; if it then reports a loss of data, run this command again", uint32(l.Shard), l.Unentered)
+		return printable.Sprintf("shard %d no longer waits for the disks of %s; if it then reports a loss of data, run this command again", uint32(l.Shard), l.Unentered)
 	case l.Unentered != "":
-		return fmt.Sprintf("shard %d has begun to change its members, and waits for %s; if their disks are lost, it can do without them", uint32(l.Shard), l.Unentered)
+		return printable.Sprintf("shard %d has begun to change its members, and waits for %s; if their disks are lost, it can do without them", uint32(l.Shard), l.Unentered)
 	case l.Starting != "":
-		return fmt.Sprintf("shard %d has lost data and cannot be recovered yet: %s; the replica of %s may still load its data: see 'anode status', and raise --wait",
+		return printable.Sprintf("shard %d has lost data and cannot be recovered yet: %s; the replica of %s may still load its data: see 'anode status', and raise --wait",
 			uint32(l.Shard), l.Blocked, l.Starting)
 	case l.Blocked != "":
-		return fmt.Sprintf("shard %d has lost data and cannot be recovered yet: %s", uint32(l.Shard), l.Blocked)
+		return printable.Sprintf("shard %d has lost data and cannot be recovered yet: %s", uint32(l.Shard), l.Blocked)
 	case l.From == "":
-		return fmt.Sprintf("shard %d has lost all data: no node holds a copy; it goes on empty", uint32(l.Shard))
+		return printable.Sprintf("shard %d has lost all data: no node holds a copy; it goes on empty", uint32(l.Shard))
 	}
-	return fmt.Sprintf("shard %d has lost data: it goes on from the copy of node %s, with %d keys (%s); writes after %s are lost",
+	return printable.Sprintf("shard %d has lost data: it goes on from the copy of node %s, with %d keys (%s); writes after %s are lost",
 		uint32(l.Shard), l.From, l.Keys, overview.Bytes(l.Bytes), l.Until.Format(time.RFC3339Nano))
 }
 
@@ -230,9 +231,9 @@ func printRecovered(lost []adminclient.LostShard, addr, output string) error {
 		case l.Serves && l.From == "":
 			fmt.Printf("shard %d serves again, empty; if you have a dump, restore it now\n", uint32(l.Shard))
 		case l.Serves:
-			fmt.Printf("shard %d serves again, with %d keys from node %s\n", uint32(l.Shard), l.Keys, l.From)
+			printable.Fprintf(os.Stdout, "shard %d serves again, with %d keys from node %s\n", uint32(l.Shard), l.Keys, l.From)
 		default:
-			fmt.Printf("shard %d: the loss is accepted; the shard serves when all of its nodes run and have copied the data; see 'anode status --admin %s'\n", uint32(l.Shard), addr)
+			fmt.Printf("shard %d: the loss is accepted; the shard serves when all of its nodes run and have copied the data; see `anode status --admin %s`\n", uint32(l.Shard), printable.Shell(addr))
 		}
 	}
 	return nil

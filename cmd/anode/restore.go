@@ -205,6 +205,9 @@ func (r *restoreRun) write(file *dump.File, whole *dump.Summary) error {
 		if r.incomplete {
 			to.Flags += "--incomplete "
 		}
+		if reach := reachFlags(r.cmd); reach != nil {
+			to.Flags += typed(r.cmd, reach...) + " "
+		}
 		if r.oneShard() {
 			to.Shard = &r.shard
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/setup"
 	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 func setupCommand() *cobra.Command {
@@ -85,7 +86,7 @@ func setUp(cmd *cobra.Command, host *setup.Host, start bool) error {
 		next = fmt.Sprintf("Unless it replaces a node, give it shards with:\n  anode rebalance --config %s/anode.yaml\n", setup.Dir)
 	} else if newKeys && len(host.Hosts) > 1 {
 		next = fmt.Sprintf("The cluster has new keys. On each other host, run:\n  %s\n  anode setup --hosts %s --shards %d\n",
-			host.CopyKeys(), strings.Join(host.Hosts, ","), host.Shards)
+			host.CopyKeys(), printable.Shell(strings.Join(host.Hosts, ",")), host.Shards)
 	}
 	return printResult(cmd, map[string]any{"node": host.Node, "new_keys": newKeys, "started": start, "status": status},
 		"%s is set up in %s\nstatus: %s\n%s", host.Node, setup.Dir, status, next)

@@ -79,6 +79,9 @@ Exit codes:
 
 // shell is a session of `anode shell`.
 type shell struct {
+	// words are those of the command that runs.
+	words []string
+
 	client config.Client
 	db     *client.Client
 	output string
@@ -219,6 +222,7 @@ func (s *shell) runOne(command statement.Command) error {
 	if s.output != "text" && words[0] != "help" {
 		words = append([]string{words[0], "-o", s.output}, words[1:]...)
 	}
+	s.words = words
 	root.SetArgs(words)
 	root.SetIn(noInput{})
 	root.SetContext(context.WithValue(context.Background(), shellKey{}, s))

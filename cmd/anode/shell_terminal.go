@@ -137,6 +137,9 @@ func (s *shell) complete(out io.Writer, line string, at int) (string, int, bool)
 		common = statement.Quote(common) + " "
 	case common == word || statement.Quote(common) != common:
 		common = word
+		for i := range found {
+			found[i] = statement.Quote(found[i])
+		}
 		fmt.Fprintln(out, strings.Join(found, "  "))
 	}
 	return before[:begin] + common + line[at:], begin + len(common), true

@@ -16,6 +16,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/cmd/anode/internal/statefulset"
 	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -239,7 +240,7 @@ func (h hook) await(ctx context.Context, pending func(*overview.Cluster) error) 
 		}
 		if err.Error() != said {
 			said = err.Error()
-			fmt.Fprintln(os.Stderr, "waiting:", said)
+			fmt.Fprintln(os.Stderr, "waiting:", printable.Line(said))
 		}
 	}
 }

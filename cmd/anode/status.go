@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +21,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/internal/base/deprecated"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
@@ -193,7 +193,7 @@ func nodeStatus(ctx context.Context, addrs []string, output string) error {
 			return err
 		}
 		if nodes = append(nodes, s); !s.Normal {
-			return fmt.Errorf("node %s is not ready", s.Node)
+			return printable.Errorf("node %s is not ready", s.Node)
 		}
 		return nil
 	})
@@ -204,7 +204,7 @@ func printStatus(w io.Writer, nodes []admin.NodeStatus, output string) error {
 	out := bufio.NewWriter(w)
 	if output == "json" {
 		for i := range nodes {
-			if err := json.NewEncoder(out).Encode(deprecated.WithFields(deprecated.Status, &nodes[i])); err != nil {
+			if err := printable.JSON(out, deprecated.WithFields(deprecated.Status, &nodes[i])); err != nil {
 				return err
 			}
 		}
@@ -247,10 +247,10 @@ func printTable(out io.Writer, nodes []admin.NodeStatus) {
 	fmt.Fprintln(table, "SHARD\tNODE\tSTATUS\tROLE\tGENERATION\tLEVEL\tVIEW\tAPPLIED\tBEHIND\tLOG\tKEYS\tDATA\tSESSIONS\tUNRESOLVED")
 	for _, r := range rows {
 		if r.Error != "" {
-			fmt.Fprintf(table, "%d\t%s\tno answer: %s\n", uint32(r.Shard), r.node, r.Error)
+			printable.Fprintf(table, "%d\t%s\tno answer: %s\n", uint32(r.Shard), r.node, r.Error)
 			continue
 		}
-		fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%d\t%s\t%d\t%s\t%d\t%d\n", uint32(r.Shard), r.node, r.state(), r.role(), r.Generation, r.FeatureLevel, r.View,
+		printable.Fprintf(table, "%d\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%d\t%s\t%d\t%s\t%d\t%d\n", uint32(r.Shard), r.node, r.state(), r.role(), r.Generation, r.FeatureLevel, r.View,
 			r.Log.Applied, r.Log.Last-r.Log.Applied, overview.Bytes(int64(r.Log.Bytes)), r.Store.Keys, overview.Bytes(r.Store.Live),
 			r.Transactions.Sessions, r.Transactions.Recovering)
 	}
@@ -279,7 +279,7 @@ func (r *row) role() string {
 // printDurability prints for a node what its disk has. The age is that of the oldest write which
 // is not on disk.
 func printDurability(out io.Writer, n *admin.NodeStatus) {
-	fmt.Fprintf(out, "\nnode %s: durability %s", n.Node, n.Durability)
+	printable.Fprintf(out, "\nnode %s: durability %s", n.Node, n.Durability)
 	if n.Durability == server.Memory.String() {
 		fmt.Fprintln(out, "; no data is on disk")
 		return
@@ -297,13 +297,13 @@ func printDurability(out io.Writer, n *admin.NodeStatus) {
 		}
 	}
 	if age > 0 {
-		fmt.Fprintf(out, "; the newest %v are not on disk yet", time.Duration(age).Round(time.Millisecond))
+		printable.Fprintf(out, "; the newest %v are not on disk yet", time.Duration(age).Round(time.Millisecond))
 	}
 	if !checkpoint.IsZero() {
-		fmt.Fprintf(out, "; each shard has a checkpoint since %s", checkpoint.Format(time.RFC3339))
+		printable.Fprintf(out, "; each shard has a checkpoint since %s", checkpoint.Format(time.RFC3339))
 	}
 	if len(incomplete) > 0 {
-		fmt.Fprintf(out, "; no complete copy yet of shard %s", strings.Join(incomplete, ","))
+		printable.Fprintf(out, "; no complete copy yet of shard %s", strings.Join(incomplete, ","))
 	}
 	fmt.Fprintln(out)
 }
@@ -314,14 +314,14 @@ func printOffloadUse(out io.Writer, n *admin.NodeStatus) {
 	if o.Mode == offload.Off {
 		return
 	}
-	fmt.Fprintf(out, "\nnode %s: %s\n", n.Node, offloadLine(o))
+	printable.Fprintf(out, "\nnode %s: %s\n", n.Node, offloadLine(o))
 	var offloaded, all uint64
 	for _, r := range n.Replicas {
 		offloaded += r.Offload.KernelCommands
 		all += r.Offload.KernelCommands + r.Offload.ProcessCommands
 	}
 	if o.AttachMode != "" && n.Durability != server.Sync.String() && o.NoAck == "" {
-		fmt.Fprintf(out, "  acknowledged %d of %d commands in the kernel\n", offloaded, all)
+		printable.Fprintf(out, "  acknowledged %d of %d commands in the kernel\n", offloaded, all)
 	}
 	printKernelReads(out, n)
 }
@@ -342,11 +342,11 @@ func printKernelReads(out io.Writer, n *admin.NodeStatus) {
 	if all == 0 {
 		return
 	}
-	fmt.Fprintf(out, "  answered %d of %d reads in the kernel", reasons["hit"], all)
+	printable.Fprintf(out, "  answered %d of %d reads in the kernel", reasons["hit"], all)
 	delete(reasons, "hit")
 	separator := "; misses: "
 	for _, reason := range slices.Sorted(maps.Keys(reasons)) {
-		fmt.Fprintf(out, "%s%d %s", separator, reasons[reason], reason)
+		printable.Fprintf(out, "%s%d %s", separator, reasons[reason], reason)
 		separator = ", "
 	}
 	fmt.Fprintln(out)
@@ -371,17 +371,17 @@ func printEarly(out io.Writer, n *admin.NodeStatus) {
 			old = append(old, fmt.Sprint(uint32(r.Shard)))
 		}
 	}
-	fmt.Fprintf(out, "\nnode %s: commit: tapir", n.Node)
+	printable.Fprintf(out, "\nnode %s: commit: tapir", n.Node)
 	if len(old) > 0 {
-		fmt.Fprintf(out, "; no effect on shard %s before feature level %d", strings.Join(old, ","), feature.Proposals)
+		printable.Fprintf(out, "; no effect on shard %s before feature level %d", strings.Join(old, ","), feature.Proposals)
 	}
 	fmt.Fprintln(out)
 	if asked := t.Early + t.EarlyConflicts + t.EarlyBusy + t.EarlyOff; asked > 0 {
-		fmt.Fprintf(out, "  as leader, replied early to %d of %d commits; conflict %d, busy %d, off %d\n",
+		printable.Fprintf(out, "  as leader, replied early to %d of %d commits; conflict %d, busy %d, off %d\n",
 			t.Early, asked, t.EarlyConflicts, t.EarlyBusy, t.EarlyOff)
 	}
 	if asked := t.Recorded + t.NotRecorded; asked > 0 {
-		fmt.Fprintf(out, "  as follower, recorded %d of %d commits\n", t.Recorded, asked)
+		printable.Fprintf(out, "  as follower, recorded %d of %d commits\n", t.Recorded, asked)
 	}
 }
 
@@ -393,7 +393,7 @@ func printProblems(out io.Writer, n *admin.NodeStatus) {
 			return p.Severity != severity || p.Cause == admin.CauseDataLoss || p.Cause == admin.CauseOtherLayout
 		})
 		for _, line := range problemLines(problems) {
-			fmt.Fprintf(out, "\nnode %s: %s: %s\n", n.Node, severity, line)
+			printable.Fprintf(out, "\nnode %s: %s: %s\n", n.Node, severity, line)
 		}
 	}
 }
@@ -411,7 +411,7 @@ func printLost(out io.Writer, nodes []admin.NodeStatus) {
 		}
 	}
 	if len(shards) > 0 {
-		fmt.Fprintf(out, "\nshard %s: data loss: more than half of the replicas have lost data, and the shard does not serve.\n"+
+		printable.Fprintf(out, "\nshard %s: data loss: more than half of the replicas have lost data, and the shard does not serve.\n"+
 			"Start all nodes, because one of them may hold a better copy. Then see what is left:\n  %s\n", strings.Join(shards, ","), next)
 	}
 }
@@ -423,7 +423,7 @@ func printDisagreements(out io.Writer, nodes []admin.NodeStatus) {
 		for _, r := range n.Replicas {
 			for _, other := range r.OtherLayout {
 				a, b := min(n.Node, other), max(n.Node, other) // both nodes report it
-				line := fmt.Sprintf("\nthe configuration files of nodes %s and %s disagree about the shards or their members. The nodes\n"+
+				line := printable.Sprintf("\nthe configuration files of nodes %s and %s disagree about the shards or their members. The nodes\n"+
 					"do not work together until shards, replicas, nodes and placement are the same in both files.\n", a, b)
 				if !printed[line] {
 					printed[line] = true
@@ -437,7 +437,7 @@ func printDisagreements(out io.Writer, nodes []admin.NodeStatus) {
 // printChanges prints the changes of members and moves of slots in which a node takes part.
 func printChanges(out io.Writer, n *admin.NodeStatus) {
 	for _, line := range changeLines(n) {
-		fmt.Fprintf(out, "\nnode %s: change: %s\n", n.Node, line)
+		printable.Fprintf(out, "\nnode %s: change: %s\n", n.Node, line)
 	}
 }
 

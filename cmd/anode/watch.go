@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -17,6 +16,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/spool"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
 	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 // watchFlags are the flags of `anode watch`.
@@ -126,7 +126,7 @@ func (w *watchFlags) print(out *bufio.Writer, commit *client.Commit) {
 		records[i] = w.record(&commit.Changes[i])
 	}
 	if w.output == "json" {
-		_ = json.NewEncoder(out).Encode(struct {
+		_ = printable.JSON(out, struct {
 			Stamp   client.Stamp `json:"stamp"`
 			Reset   bool         `json:"reset,omitempty"`
 			Changes []record     `json:"changes"`

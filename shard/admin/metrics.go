@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc/leader"
@@ -97,7 +98,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	for i := range s.Problems {
 		problems[kind{s.Problems[i].Cause, s.Problems[i].Severity}]++
 		if p := &s.Problems[i]; p.Member != "" {
-			members[[2]string{string(p.Cause), p.Member}]++
+			members[[2]string{string(p.Cause), printable.Line(p.Member)}]++
 		}
 	}
 	for labels, n := range members {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/shard/gossip"
 	"github.com/anodekv/anode/internal/txn/directory"
@@ -158,7 +159,7 @@ func refusal(r *gossip.Refusal, path string) error {
 	case directory.NameRemoved:
 		return fmt.Errorf("%w, and its data directory %s is no longer needed: to add the machine again, empty that directory and start it with --join", errRemoved, path)
 	case directory.PortsInUse:
-		return fmt.Errorf("port %d is too near to port %d of node %s on the same host: a node uses its port and one more for each shard; choose another address",
+		return printable.Errorf("port %d is too near to port %d of node %s on the same host: a node uses its port and one more for each shard; choose another address",
 			r.Self.Port, r.Near.Port, r.Near.Name)
 	case directory.NameInUse:
 		return fmt.Errorf("a node with this name runs at %s: give this one another name, or stop that one if this one is to replace it", at)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/shard/remote"
 	"github.com/anodekv/anode/internal/txn/directory"
@@ -140,13 +141,16 @@ func (f *facts) checkCluster(ctx context.Context, got *directory.Directory) erro
 	if own := f.cfg.Topology.Cluster; own != 0 && own != got.Cluster {
 		return fmt.Errorf("the nodes that have answered belong to cluster %d, and the configuration says cluster %d: correct join or cluster", got.Cluster, own)
 	}
+	if err := got.CheckNew(f.cfg.Name, f.cfg.Zone); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, lookUpTime)
 	defer cancel()
 	resolver := f.cfg.resolver()
 	own := resolver.Resolve(ctx, []string{f.self.Host})[0].Addr
 	for _, other := range got.Nodes {
 		if own.IsLoopback() && other.Name != f.cfg.Name && !other.Removed && other.IP.IsValid() && !ofThisMachine(other.IP) {
-			return fmt.Errorf("this node would listen at %v, on loopback, where node %s at %v cannot reach it: set address to that of this machine in the network",
+			return printable.Errorf("this node would listen at %v, on loopback, where node %s at %v cannot reach it: set address to that of this machine in the network",
 				own, other.Name, other.IP)
 		}
 	}

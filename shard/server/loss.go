@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
@@ -43,7 +44,7 @@ func (n *Node) deciding() string {
 	case "":
 		return command + " --admin HOST:PORT of another node of the shard, for this one has no admin endpoint"
 	default:
-		return command + " --admin " + addr
+		return command + " --admin " + printable.Shell(addr)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/internal/shard/gossip"
 	"github.com/anodekv/anode/internal/txn/directory"
@@ -232,6 +233,6 @@ func (k *keptLayout) check(stored *directory.Directory, path string) error {
 }
 
 func errOtherNode(path, owner string) error {
-	return fmt.Errorf("%w: %s is the data directory of node %s: give every node its own data directory, and check the name of this node",
+	return printable.Errorf("%w: %s is the data directory of node %s: give every node its own data directory, and check the name of this node",
 		replica.ErrForeignPromise, path, owner)
 }

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 // readPrivate reads a file, and fails if other users can read or change it. The file's group may
@@ -24,12 +25,12 @@ func readPrivate(path string) ([]byte, error) {
 		return nil, err
 	}
 	if mode := info.Mode().Perm(); mode&0o027 != 0 {
-		return nil, fmt.Errorf("%s is accessible to other users of this machine (mode %04o): run chmod %04o %[1]s",
-			path, mode, mode&^0o027)
+		return nil, fmt.Errorf("%s is accessible to other users of this machine (mode %04o): run chmod %04o %s",
+			path, mode, mode&^0o027, printable.Operands(path))
 	}
 	self := os.Geteuid()
 	if stat, ok := info.Sys().(*syscall.Stat_t); ok && self != 0 && stat.Uid != 0 && int(stat.Uid) != self {
-		return nil, fmt.Errorf("%s belongs to user %d, who could change the keys: run chown %d %[1]s", path, stat.Uid, self)
+		return nil, fmt.Errorf("%s belongs to user %d, who could change the keys: run chown %d %s", path, stat.Uid, self, printable.Operands(path))
 	}
 	return input.ReadOpenFile(f, input.SmallFile)
 }

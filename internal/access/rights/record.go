@@ -3,7 +3,6 @@ package rights
 import (
 	"bytes"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -117,18 +116,24 @@ func (r *Record) Check() error {
 // CheckName returns an error if no record may have the name. Names are safe in log lines, in
 // replies of Redis and as arguments of commands.
 func CheckName(name string) error {
+	if name == DefaultUser {
+		return fmt.Errorf("the user %q holds the client key of the key file, and cannot be changed: choose another name", name)
+	}
+	return CheckSpelling("user", name)
+}
+
+// CheckSpelling applies the rules for the names of users to that of a user, a node or a zone.
+func CheckSpelling(of, name string) error {
 	other := func(c rune) bool {
 		return !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.ContainsRune("._-@", c))
 	}
 	switch {
 	case name == "":
-		return errors.New("the name of a user is empty")
-	case name == DefaultUser:
-		return fmt.Errorf("the user %q holds the client key of the key file, and cannot be changed: choose another name", name)
+		return fmt.Errorf("the name of a %s is empty", of)
 	case len(name) > MaxNameBytes:
-		return fmt.Errorf("the name of user %.64q has %d bytes, the limit is %d", name, len(name), MaxNameBytes)
+		return fmt.Errorf("the name of %s %.64q has %d bytes, the limit is %d", of, name, len(name), MaxNameBytes)
 	case name[0] == '-' || strings.ContainsFunc(name, other):
-		return fmt.Errorf("invalid name of a user %q: use a-z, A-Z, 0-9 and ._-@, and do not begin with -", name)
+		return fmt.Errorf("invalid name of a %s %q: use a-z, A-Z, 0-9 and ._-@, and do not begin with -", of, name)
 	}
 	return nil
 }

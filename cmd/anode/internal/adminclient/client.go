@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/base/adminsock"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -103,7 +104,7 @@ type refusal struct {
 	body []byte // the whole answer
 }
 
-func (r *refusal) Error() string { return fmt.Sprintf("node at %s: %s", r.addr, r.text) }
+func (r *refusal) Error() string { return printable.Sprintf("node at %s: %s", r.addr, r.text) }
 
 func (c *Client) do(ctx context.Context, method, path string, request any) (answer *http.Response, body []byte, err error) {
 	var encoded bytes.Buffer

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
@@ -36,7 +37,7 @@ func (c *Client) awaitReplicas(ctx context.Context, patience Patience) error {
 		var lines string
 		for _, p := range s.Problems {
 			if p.Shard != nil && loaded[*p.Shard] && p.Severity == admin.Passing {
-				lines += fmt.Sprintf("waiting for shard %d: %s\n", uint32(*p.Shard), p.Text)
+				lines += printable.Sprintf("waiting for shard %d: %s\n", uint32(*p.Shard), p.Text)
 			}
 		}
 		if lines == "" {

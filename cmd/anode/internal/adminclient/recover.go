@@ -4,11 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"time"
 
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
@@ -61,7 +61,7 @@ func (c *Client) AcceptLoss(ctx context.Context, lost []LostShard, p Patience) (
 	}
 	for _, t := range tries {
 		if t.refused != nil {
-			err = errors.Join(err, fmt.Errorf("recover shard %d: %w", uint32(t.loss.Shard), t.refused))
+			err = errors.Join(err, printable.Errorf("recover shard %d: %w", uint32(t.loss.Shard), t.refused))
 		}
 	}
 	return err
@@ -109,7 +109,7 @@ func (c *Client) repeat(ctx context.Context, tries []try, p Patience) error {
 		}
 		switch now := found.find(t.loss.Shard); {
 		case slices.Contains(found.Unknown, t.loss.Shard), now != nil && now.Blocked != "":
-			fmt.Fprintf(p.Progress, "waiting for shard %d: %v\n", uint32(t.loss.Shard), t.refused)
+			printable.Fprintf(p.Progress, "waiting for shard %d: %v\n", uint32(t.loss.Shard), t.refused)
 		case now == nil:
 			t.refused = errNoLoss
 		case !sameLoss(&now.Loss, &t.loss.Loss):

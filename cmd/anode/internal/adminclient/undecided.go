@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/status"
@@ -54,7 +55,7 @@ func (c *Client) awaitLosses(ctx context.Context, p Patience) (Losses, error) {
 		if why == "" || !time.Now().Before(deadline) {
 			return found, err
 		}
-		fmt.Fprintln(p.Progress, why)
+		fmt.Fprintln(p.Progress, printable.Line(why))
 		if !wait.Sleep(ctx, pollInterval) {
 			return Losses{}, ctx.Err()
 		}
@@ -120,13 +121,13 @@ func (all *Losses) whyUndecided() string {
 	for i := range all.Lost {
 		switch l := &all.Lost[i]; {
 		case l.Starting != "":
-			return fmt.Sprintf("shard %d waits for the replica of %s; 'anode status' shows how far it has loaded its data", uint32(l.Shard), l.Starting)
+			return printable.Sprintf("shard %d waits for the replica of %s; 'anode status' shows how far it has loaded its data", uint32(l.Shard), l.Starting)
 		case l.Blocked != "":
-			return fmt.Sprintf("waiting for shard %d: %s", uint32(l.Shard), l.Blocked)
+			return printable.Sprintf("waiting for shard %d: %s", uint32(l.Shard), l.Blocked)
 		}
 	}
 	if len(all.Unknown) > 0 {
-		return fmt.Sprintf("waiting for shard %d: this node knows neither that it serves nor that it has lost data; 'anode status' says why", uint32(all.Unknown[0]))
+		return printable.Sprintf("waiting for shard %d: this node knows neither that it serves nor that it has lost data; 'anode status' says why", uint32(all.Unknown[0]))
 	}
 	return ""
 }

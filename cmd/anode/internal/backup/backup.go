@@ -47,7 +47,7 @@ func Begin(node *server.Config, into string) (*Backup, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Backup{dir: filepath.Join(into, node.Name), node: node, layout: l, info: l.known}
+	b := &Backup{dir: filepath.Join(into, dirName(node.Name)), node: node, layout: l, info: l.known}
 	if l.removed {
 		return nil, b.left()
 	}

@@ -112,6 +112,8 @@ func (a *Archive) has(id topology.ID, pattern string) bool {
 // stranded reports whether the archive has a shard from none of its members, or much longer from a
 // former one.
 func (a *Archive) stranded(id topology.ID, members []string) bool {
-	present := slices.DeleteFunc(slices.Clone(a.replicas[id]), func(r *replica) bool { return !slices.Contains(members, filepath.Base(r.node)) })
+	present := slices.DeleteFunc(slices.Clone(a.replicas[id]), func(r *replica) bool {
+		return !slices.ContainsFunc(members, func(name string) bool { return dirName(name) == filepath.Base(r.node) })
+	})
 	return len(present) == 0 || lastEnd(a.replicas[id]) > lastEnd(present)+lagTime
 }

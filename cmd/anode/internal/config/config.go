@@ -159,6 +159,7 @@ func LoadServe(path string, flags map[string]string) (Settings, error) {
 	s.join(err)
 	c.LoopbackOnly = f.KeyFile == "" && slices.Contains(unset, "encryption")
 	redis := f.redis(&s.findings)
+	f.checkNames(&s.findings)
 	f.checkHosts(&s.findings)
 	f.checkPorts(&s.findings, &c, redis.Listen)
 	s.forgetEchoes(unread)

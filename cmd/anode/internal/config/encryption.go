@@ -12,6 +12,7 @@ import (
 
 	"github.com/anodekv/anode/internal/base/hosts"
 	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/shard/status"
@@ -84,7 +85,7 @@ func (f *File) explainKeyFile(err error) error {
 		return err
 	}
 	return fmt.Errorf("%w: copy it from another node or, for a new cluster, run: anode config keys > %s; "+
-		"for a cluster without keys, remove key-file, and write encryption: off", err, f.KeyFile)
+		"for a cluster without keys, remove key-file, and write encryption: off", err, printable.Shell(string(f.KeyFile)))
 }
 
 // dropExampleKeyFile removes the example's line for the key file if there is a second one. Scripts

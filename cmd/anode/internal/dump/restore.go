@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/slots"
@@ -249,9 +250,9 @@ func (r *Restore) interrupted(ctx context.Context, err error, closed bool) error
 	case errors.Is(err, link.ErrOtherRestore), errors.Is(err, link.ErrRestoring):
 		return fmt.Errorf("%s: %v\nHint: `anode status` says whether a restore has to be resumed", progress, err)
 	}
-	again := "anode restore --resume " + r.Flags + r.File.name
+	again := "anode restore --resume " + r.Flags + printable.Operands(r.File.name)
 	if r.Shard != nil {
-		again = fmt.Sprintf("anode restore --shard %d %s", *r.Shard, r.Flags+r.File.name)
+		again = fmt.Sprintf("anode restore --shard %d %s", *r.Shard, r.Flags+printable.Operands(r.File.name))
 	}
 	// The error is not wrapped: an unknown outcome of a batch does not matter, because the next
 	// restore finds out.

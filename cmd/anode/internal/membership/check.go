@@ -3,12 +3,12 @@ package membership
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
@@ -50,7 +50,7 @@ func (s State) checkVersions(f ability) error {
 		switch r := n.Report(); {
 		case errors.Is(r.Err, client.ErrSilent):
 		case r.Err != nil:
-			return Passing{fmt.Errorf("node %s %w", n.Node, r.Err)}
+			return Passing{printable.Errorf("node %s %w", n.Node, r.Err)}
 		case r.Starting:
 			starting = append(starting, n.Node)
 		case r.AllowedLevel < f.level:
@@ -59,10 +59,10 @@ func (s State) checkVersions(f ability) error {
 	}
 	switch {
 	case len(held) > 0:
-		return fmt.Errorf("%s from feature level %d on, and the setting feature-level of %s allows less\n"+
+		return printable.Errorf("%s from feature level %d on, and the setting feature-level of %s allows less\n"+
 			"Hint: remove the setting, and restart one node after the other", f.can, f.level, nodeList(held))
 	case len(starting) > 0:
-		return Passing{fmt.Errorf("%s still %s: try again when 'anode status' shows that all is ready", nodeList(starting),
+		return Passing{printable.Errorf("%s still %s: try again when 'anode status' shows that all is ready", nodeList(starting),
 			overview.Plural(len(starting), "starts", "start"))}
 	}
 	return s.checkLevels(f)
@@ -86,7 +86,7 @@ func (f ability) refusal(c *overview.Cluster) error {
 	if len(nodes) == 0 {
 		nodes = []string{"a node"}
 	}
-	return fmt.Errorf("%s %s an older version of anode, which %s\nHint: upgrade all nodes, one after the other",
+	return printable.Errorf("%s %s an older version of anode, which %s\nHint: upgrade all nodes, one after the other",
 		nodeList(nodes), overview.Plural(len(nodes), "runs", "run"), f.cannot)
 }
 
@@ -110,10 +110,10 @@ func (s State) checkLevels(f ability) error {
 	case len(low) == 0:
 		return nil
 	case len(missing) > 0:
-		return Passing{fmt.Errorf("%s from feature level %d on, which %s cannot reach without %s\nHint: start %[4]s with this "+
+		return Passing{printable.Errorf("%s from feature level %d on, which %s cannot reach without %s\nHint: start %[4]s with this "+
 			"version of anode; in place of a dead machine, start another one with its name and an empty data directory", f.can, f.level, overview.ShardList(low), nodeList(missing))}
 	}
-	return Passing{fmt.Errorf("%s from feature level %d on, and the level of %s has not risen yet: try again in a moment", f.can, f.level, overview.ShardList(low))}
+	return Passing{printable.Errorf("%s from feature level %d on, and the level of %s has not risen yet: try again in a moment", f.can, f.level, overview.ShardList(low))}
 }
 
 // checkMoves refuses a plan with a step that cannot be taken, or that would leave a shard with a
@@ -136,7 +136,7 @@ func (s State) checkMoves(p *Proposal, q Request) error {
 		}
 	}
 	if len(closed) > 0 {
-		return Passing{fmt.Errorf("%s %s not serve, and only a majority of the present members can change them\nHint: 'anode status' says why; in place of "+
+		return Passing{printable.Errorf("%s %s not serve, and only a majority of the present members can change them\nHint: 'anode status' says why; in place of "+
 			"a dead machine, start another one with its name and an empty data directory", overview.ShardList(closed), overview.Plural(len(closed), "does", "do"))}
 	}
 	if len(held) == 0 {
@@ -147,10 +147,10 @@ func (s State) checkMoves(p *Proposal, q Request) error {
 	if silent := slices.DeleteFunc(slices.Clone(needed), s.answers); len(silent) > 0 {
 		hint = "start " + nodeList(silent)
 		if stay := except(silent, p.Plan.Drained); len(stay) > 0 {
-			hint += ", or move the replicas away with '" + Request{Action: Drain, Nodes: slices.Concat(stay, p.Nodes), Replicas: q.Replicas}.command() + "'"
+			hint += ", or move the replicas away with `" + Request{Action: Drain, Nodes: slices.Concat(stay, p.Nodes), Replicas: q.Replicas}.command() + "`"
 		}
 	}
-	return Passing{fmt.Errorf("%s %s not take part in %s, and would be among the next members; the change could cost the quorum\nHint: %s",
+	return Passing{printable.Errorf("%s %s not take part in %s, and would be among the next members; the change could cost the quorum\nHint: %s",
 		nodeList(needed), does, overview.ShardList(held), hint)}
 }
 
@@ -184,11 +184,11 @@ func (s State) checkRoom(p *Proposal) (err error) {
 		}
 		limit := dataLimit(&r, len(r.Replicas)+len(r.Learners)+len(shards))
 		if limit > 0 && r.Data+memory > limit {
-			err = errors.Join(err, fmt.Errorf("%s has too little memory for %s: its data would take %s, and there is room for %s; raise its memory-limit, "+
+			err = errors.Join(err, printable.Errorf("%s has too little memory for %s: its data would take %s, and there is room for %s; raise its memory-limit, "+
 				"or add more nodes", n.Node, overview.ShardList(shards), overview.Bytes(r.Data+memory), overview.Bytes(limit)))
 		}
 		if n.DiskFree != nil && *n.DiskFree < disk && r.Durability != server.Memory.String() {
-			err = errors.Join(err, fmt.Errorf("%s has too little disk for %s: checkpoints and journals would take %s, and %s are free; make room in its "+
+			err = errors.Join(err, printable.Errorf("%s has too little disk for %s: checkpoints and journals would take %s, and %s are free; make room in its "+
 				"data-dir, or add more nodes", n.Node, overview.ShardList(shards), overview.Bytes(disk), overview.Bytes(*n.DiskFree)))
 		}
 	}
@@ -217,7 +217,7 @@ func (s State) checkDurability(p *Proposal) error {
 				continue
 			}
 			if own, least := s.Cluster.Node(name).Report().Durability, slices.Min(present); slices.Index(durabilities, own) < least {
-				return fmt.Errorf("%s has durability %s, and the members of shard %d have %s, so the shard would keep its writes less safely\n"+
+				return printable.Errorf("%s has durability %s, and the members of shard %d have %s, so the shard would keep its writes less safely\n"+
 					"Hint: restart %[1]s with durability: %[4]s, or ANODE_DURABILITY=%[4]s", name, own, m.Shard, durabilities[least])
 			}
 		}
@@ -237,7 +237,7 @@ func (s State) checkSize(p *Proposal) error {
 	}
 	growByPlan(&f.Directory)
 	if size := len(f.Encode()) + 2*directory.NewsBytes; size > wire.MaxBody { // twice, for epochs and addresses that grow
-		return fmt.Errorf("the lists of nodes, members and slots, with the plan, would take %d bytes, more than the %d of one frame\n"+
+		return printable.Errorf("the lists of nodes, members and slots, with the plan, would take %d bytes, more than the %d of one frame\n"+
 			"Hint: use shorter names of nodes, fewer replicas or fewer shards", size, wire.MaxBody)
 	}
 	return nil

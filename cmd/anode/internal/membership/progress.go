@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
@@ -193,7 +194,7 @@ func (p *Progress) String() string {
 		text += ", " + overview.Duration(max(*p.SecondsLeft, 1)) + " left"
 	}
 	if len(p.Waits) > 0 {
-		text += "; " + strings.Join(p.Waits, "; ")
+		text += "; " + printable.Line(strings.Join(p.Waits, "; "))
 	}
 	return text
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/cmd/anode/internal/words"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -38,9 +39,9 @@ type Request struct {
 
 // command returns the command line for a request.
 func (q Request) command() string {
-	text := "anode rebalance"
+	text, nodes := "anode rebalance", ""
 	if q.Action != Rebalance {
-		text = fmt.Sprintf("anode node %s %s", q.Action, strings.Join(overview.Sorted(q.Nodes), " "))
+		text, nodes = "anode node "+string(q.Action), " "+printable.Operands(overview.Sorted(q.Nodes)...)
 	}
 	if q.Replicas != 0 {
 		text += fmt.Sprint(" --replicas ", q.Replicas)
@@ -48,7 +49,7 @@ func (q Request) command() string {
 	if q.Shards != 0 {
 		text += fmt.Sprint(" --shards ", q.Shards)
 	}
-	return text
+	return text + nodes
 }
 
 // Proposal is a plan, and what it would change. Its JSON is the first line of the commands' output.
@@ -170,10 +171,10 @@ func (s State) named(q Request) (names []string, err error) {
 			if meant := words.Nearest(name, known); meant != "" && len(name) > 3 { // n7 is no misspelled n1
 				hint = fmt.Sprintf("; do you mean %s?", meant)
 			}
-			return nil, fmt.Errorf("the cluster has no node %q: its nodes are %s%s", name, nodeList(known), hint)
+			return nil, printable.Errorf("the cluster has no node %q: its nodes are %s%s", name, nodeList(known), hint)
 		case n.Removed && s.replicas(name) == 0 && q.Action == Remove:
 		case n.Removed && s.replicas(name) == 0:
-			return nil, fmt.Errorf("%s was removed: to use the name again, start a node with it and an empty data directory", name)
+			return nil, printable.Errorf("%s was removed: to use the name again, start a node with it and an empty data directory", name)
 		case !slices.Contains(names, name):
 			names = append(names, name)
 		}
@@ -199,12 +200,12 @@ func (s State) plan(q Request, drained []string) (directory.Plan, error) {
 				"Hint: keep three replicas, or dump the data and restore it into a new cluster")
 		}
 		if len(single.Members) == 1 && !slices.Contains(s.Directory.Staying(), wire.GroupID(single.Shard)) {
-			return plan, fmt.Errorf("shard %d has its only replica on %s, and is removed when it has been empty for the session-timeout\nHint: repeat the command then",
+			return plan, printable.Errorf("shard %d has its only replica on %s, and is removed when it has been empty for the session-timeout\nHint: repeat the command then",
 				single.Shard, single.Members[0])
 		}
 		q.Replicas = 3
-		return plan, fmt.Errorf("shard %d has its only replica on %s, and a majority of its members must stay in each step\nHint: with three other nodes, run "+
-			"'%s'; or stop %[2]s, copy its data directory to the new machine, and start it there with its new --address", single.Shard, single.Members[0], q.command())
+		return plan, printable.Errorf("shard %d has its only replica on %s, and a majority of its members must stay in each step\nHint: with three other nodes, run "+
+			"`%s`; or stop %[2]s, copy its data directory to the new machine, and start it there with its new --address", single.Shard, single.Members[0], q.command())
 	}
 	for g, wanted := range plan.Members {
 		s.pairZones(s.Directory.Shard(wire.GroupID(g)).Members, wanted)
@@ -242,13 +243,13 @@ func (s State) tooFew(q Request, e *directory.TooFewError, down, drained []strin
 		hints = append(hints, "start "+nodeList(down))
 	}
 	if len(drained) > 0 {
-		hints = append(hints, "run 'anode node undrain "+strings.Join(overview.Sorted(drained), " ")+"'")
+		hints = append(hints, "run `anode node undrain "+printable.Operands(overview.Sorted(drained)...)+"`")
 	}
 	if fewer := (len(e.Nodes) - 1) | 1; fewer >= 3 && e.Replicas <= len(s.Directory.Shards[0].Members) {
 		q.Replicas = fewer
-		hints = append(hints, "go to fewer replicas with '"+q.command()+"'")
+		hints = append(hints, "go to fewer replicas with `"+q.command()+"`")
 	}
-	return Passing{fmt.Errorf("%s\nHint: %s", text, strings.Join(hints, ", or "))} // a node may be joining
+	return Passing{printable.Errorf("%s\nHint: %s", text, strings.Join(hints, ", or "))} // a node may be joining
 }
 
 // describe fills in what the plan changes.

@@ -2,12 +2,12 @@ package membership
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"net/netip"
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
@@ -40,11 +40,11 @@ func (s State) checkSlots(p *Proposal) error {
 		}
 	}
 	if len(closed) > 0 {
-		return Passing{fmt.Errorf("%s %s not serve, so slots cannot move\nHint: 'anode status' says why", overview.ShardList(closed), overview.Plural(len(closed), "does", "do"))}
+		return Passing{printable.Errorf("%s %s not serve, so slots cannot move\nHint: 'anode status' says why", overview.ShardList(closed), overview.Plural(len(closed), "does", "do"))}
 	}
 	err := next.CheckPorts()
 	if err != nil {
-		return fmt.Errorf("%w\nHint: choose fewer shards, or restart nodes at other ports with --address", err)
+		return printable.Errorf("%w\nHint: choose fewer shards, or restart nodes at other ports with --address", err)
 	}
 	for i := range s.Cluster.Nodes {
 		if n := &s.Cluster.Nodes[i]; n.Error == "" {
@@ -79,16 +79,16 @@ func (s State) checkSlotRoom(n *overview.Node, next *directory.Directory) error 
 	switch room := limit - limit/moveRoom; {
 	case len(arriving) == 0:
 	case limit > 0 && added > 0 && int64(replicas)*replicaMemory > r.MemoryLimit:
-		return fmt.Errorf("%s has too little memory for %d replicas: they need %s, and it has %s; choose fewer shards, raise its memory-limit, or add more nodes",
+		return printable.Errorf("%s has too little memory for %d replicas: they need %s, and it has %s; choose fewer shards, raise its memory-limit, or add more nodes",
 			n.Node, replicas, overview.Bytes(int64(replicas)*replicaMemory), overview.Bytes(r.MemoryLimit))
 	case limit > 0 && data > room:
-		return fmt.Errorf("%s has too little memory to move slots: its data would take %s, and with %d replicas there is room for %s; raise its memory-limit, "+
+		return printable.Errorf("%s has too little memory to move slots: its data would take %s, and with %d replicas there is room for %s; raise its memory-limit, "+
 			"or add more nodes", n.Node, overview.Bytes(data), replicas, overview.Bytes(room))
 	case r.RingFree >= 0 && rings > r.RingFree:
-		return fmt.Errorf("%s has too little shared memory for its new replicas: they need %s in %s, and %s are free; enlarge it, in a container with --shm-size",
+		return printable.Errorf("%s has too little shared memory for its new replicas: they need %s in %s, and %s are free; enlarge it, in a container with --shm-size",
 			n.Node, overview.Bytes(rings), server.RingDir, overview.Bytes(r.RingFree))
 	case n.DiskFree != nil && *n.DiskFree < disk && r.Durability != server.Memory.String():
-		return fmt.Errorf("%s has too little disk to move slots: checkpoints and journals would take %s more, and %s are free; make room in its data-dir, "+
+		return printable.Errorf("%s has too little disk to move slots: checkpoints and journals would take %s more, and %s are free; make room in its data-dir, "+
 			"or add more nodes", n.Node, overview.Bytes(disk), overview.Bytes(*n.DiskFree))
 	}
 	return nil

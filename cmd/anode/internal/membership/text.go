@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 // Lines returns the proposal as an operator reads it.
@@ -35,7 +36,7 @@ func (p *Proposal) Lines() (lines []string) {
 func (p *Proposal) moveTable() []string {
 	rows := []string{"SHARD\tMEMBERS\tCHANGE\tSIZE"}
 	for _, m := range p.Moves {
-		rows = append(rows, fmt.Sprintf("%d\t%s\t%s\t%s", m.Shard, strings.Join(overview.Sorted(m.Members), " "), overview.Difference(m.Members, m.Wanted),
+		rows = append(rows, printable.Sprintf("%d\t%s\t%s\t%s", m.Shard, strings.Join(overview.Sorted(m.Members), " "), overview.Difference(m.Members, m.Wanted),
 			overview.Bytes(m.Bytes)))
 	}
 	return overview.Align(rows)
@@ -48,7 +49,7 @@ func (p *Proposal) loadTable() []string {
 		if l.Wanted != l.Now {
 			count += fmt.Sprint(" -> ", l.Wanted)
 		}
-		rows = append(rows, fmt.Sprintf("%s\t%s\t%s", l.Node, cmp.Or(l.Zone, "-"), count))
+		rows = append(rows, printable.Sprintf("%s\t%s\t%s", l.Node, cmp.Or(l.Zone, "-"), count))
 	}
 	return overview.Align(rows)
 }

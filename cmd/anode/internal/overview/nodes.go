@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/status"
 )
@@ -173,7 +174,7 @@ func (c *Cluster) NodeTable() []string {
 		if n.DiskFree != nil {
 			disk = Bytes(*n.DiskFree)
 		}
-		rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t%d\t%d\t%s\t%s\t%s\t%s", n.Node, cmp.Or(n.Address, "-"), cmp.Or(n.Zone, "-"), n.Replicas, n.Leads,
+		rows = append(rows, printable.Sprintf("%s\t%s\t%s\t%d\t%d\t%s\t%s\t%s\t%s", n.Node, cmp.Or(n.Address, "-"), cmp.Or(n.Zone, "-"), n.Replicas, n.Leads,
 			data, room, disk, c.stateOf(&n)))
 	}
 	return Align(rows)

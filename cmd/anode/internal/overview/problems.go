@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn/topology"
@@ -129,9 +130,9 @@ func (c *Cluster) silentNode(name string) Problem {
 		Text: name + " does not answer: start it, or look at the network"}
 	switch n := c.Node(name); {
 	case n.retired():
-		p.Severity, p.Text = admin.Warning, name+" is drained, and does not answer: if it is gone for good, run `anode node remove "+name+"`"
+		p.Severity, p.Text = admin.Warning, name+" is drained, and does not answer: if it is gone for good, run `anode node remove "+printable.Operands(name)+"`"
 	case n.Address == "":
-		p.Text = name + " does not answer, and another node has its address: start it elsewhere, or run `anode node remove " + name + "`"
+		p.Text = name + " does not answer, and another node has its address: start it elsewhere, or run `anode node remove " + printable.Operands(name) + "`"
 	}
 	var rejecting []string
 	for _, n := range c.Nodes {

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 // maxRows is how many users, hosts, busy keys and contended keys a screen shows at most.
@@ -91,7 +92,7 @@ func (c *Cluster) trafficTable(width, room int, paint Paint) []string {
 		case s.empty():
 			state = "empty"
 		}
-		rows = append(rows, fmt.Sprintf("%d\t%s\t%s\t%s\t%s", s.Shard, leader, keys, t, state))
+		rows = append(rows, fmt.Sprintf("%d\t%s\t%s\t%s\t%s", s.Shard, leader, keys, t, printable.Line(state)))
 	}
 	more := ""
 	if len(rows) > room {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -49,7 +50,7 @@ func (c *Cluster) Table(paint Paint) []string {
 			keys += "\t" + SlotChange(slots.Owned, slots.Wanted)
 		}
 		rows = append(rows, fmt.Sprintf("%d\t%s\t%s\t%s\t%s",
-			s.Shard, leader, s.replicas(), keys, s.Words()+s.changeWords()+s.slotWords()))
+			s.Shard, leader, printable.Line(s.replicas()), keys, printable.Line(s.Words()+s.changeWords()+s.slotWords())))
 	}
 	rows = Align(rows)
 	for i := range c.Shards {
@@ -63,7 +64,7 @@ func (s *Shard) leaderAndKeys() (leader, keys string) {
 	if s.leading == nil {
 		return "-", "-"
 	}
-	return cmp.Or(s.Leader, "-"), thousands(s.Keys)
+	return cmp.Or(printable.Line(s.Leader), "-"), thousands(s.Keys)
 }
 
 // Align aligns the columns of rows, which tabs separate.
@@ -126,7 +127,8 @@ func (s *Shard) changeWords() string {
 // lines of a width, or in one line each if width is 0.
 func (c *Cluster) Lines(paint Paint, width int) (lines []string) {
 	add := func(colour, label, text string) {
-		one := []string{label + " " + text}
+		label = printable.Line(label)
+		one := []string{label + " " + printable.Line(text)}
 		if width > 0 {
 			one = wrap(one[0], width)
 		}
@@ -223,7 +225,7 @@ func (c *Cluster) Verdict() string {
 	if c.SlotsAwaited > 0 {
 		all = append(all, SlotCount(c.SlotsAwaited)+" left to move")
 	}
-	return strings.Join(all, "; ")
+	return printable.Line(strings.Join(all, "; "))
 }
 
 func spare(survives int) string {

@@ -21,6 +21,7 @@ import (
 	"github.com/anodekv/anode/internal/base/fsync"
 	"github.com/anodekv/anode/internal/base/hosts"
 	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -150,7 +151,7 @@ func (h *Host) CopyKeys() string {
 }
 
 func copyKeys(from string) string {
-	return "scp " + net.JoinHostPort(from, Dir+"/keys") + " " + Dir
+	return printable.Shell("scp", net.JoinHostPort(from, Dir+"/keys"), Dir)
 }
 
 func (h *Host) configuration(ctx context.Context) (string, error) {

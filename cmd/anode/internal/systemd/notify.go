@@ -11,6 +11,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/base/wait"
 )
 
@@ -71,4 +72,4 @@ func NotifyStopping(wait time.Duration) {
 func Supervises() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
 
 // NotifyStatus sets the status of the unit, which `systemctl status` shows.
-func NotifyStatus(status string) { _ = notify("STATUS=" + status) }
+func NotifyStatus(status string) { _ = notify("STATUS=" + printable.Line(status)) }

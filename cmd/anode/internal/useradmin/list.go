@@ -17,6 +17,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -67,7 +68,7 @@ func WriteList(w io.Writer, t rights.Table) error {
 	for _, r := range Sorted(t) {
 		l := LineOf(&r)
 		l.PublicKey, l.PSK = hex.EncodeToString(r.PublicKey[:]), hex.EncodeToString(r.PSK[:])
-		if err := json.NewEncoder(w).Encode(l); err != nil {
+		if err := printable.JSON(w, l); err != nil {
 			return err
 		}
 	}
@@ -171,7 +172,7 @@ func Rows(t rights.Table, withRevoked bool) []string {
 			state = "valid, old"
 		}
 		if withRevoked || !r.Revoked {
-			rows = append(rows, fmt.Sprintf("%s\t%v\t%s\t%s", r.Name, r.ID, state, Words(&r.Rights)))
+			rows = append(rows, printable.Sprintf("%s\t%v\t%s\t%s", r.Name, r.ID, state, Words(&r.Rights)))
 		}
 	}
 	return rows

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/anodekv/anode/cmd/anode/internal/statement"
+	"github.com/anodekv/anode/internal/base/printable"
+)
+
+// A user may paste the command in a hint. It must then have the same words, and reach the same
+// cluster, as the command that has printed it.
+
+// typed returns words as the user must type them: in `anode shell`, or in the shell of the system.
+func typed(cmd *cobra.Command, words ...string) string {
+	if shellOf(cmd) == nil {
+		return printable.Shell(words...)
+	}
+	var all []string
+	for _, word := range words {
+		all = append(all, statement.Quote(word))
+	}
+	return strings.Join(all, " ")
+}
+
+// reachFlags returns the flags with which the user has named the cluster.
+func reachFlags(cmd *cobra.Command) (words []string) {
+	for _, name := range []string{"config", "servers", "key-file", "transport"} {
+		if f := cmd.Flags().Lookup(name); f != nil && f.Changed {
+			words = append(words, "--"+name, f.Value.String())
+		}
+	}
+	return words
+}
+
+// explainFlag adds a hint to the error for an unknown flag, which may be a key or a value. The hint
+// repeats the command line with its known flags first.
+func explainFlag(cmd *cobra.Command, err error) error {
+	if cmd.GroupID != "keys" || !errors.As(err, new(*pflag.NotExistError)) {
+		return err
+	}
+	line := os.Args[1:]
+	if s := shellOf(cmd); s != nil {
+		line = s.words
+	}
+	if i := slices.Index(line, cmd.CalledAs()); i >= 0 {
+		line = slices.Concat(line[:i], line[i+1:])
+	}
+	flags, operands := splitFlags(cmd.Flags(), line)
+	return fmt.Errorf("%w\nHint: write -- before keys and values that begin with a dash: %s", err,
+		typed(cmd, slices.Concat([]string{"anode", cmd.Name()}, flags, []string{"--"}, operands)...))
+}
+
+// splitFlags separates the known flags of a command line, with their values, from the other words.
+func splitFlags(known *pflag.FlagSet, line []string) (flags, operands []string) {
+	for i := 0; i < len(line); i++ {
+		word := line[i]
+		if word == "--" {
+			return flags, append(operands, line[i+1:]...)
+		}
+		var f *pflag.Flag
+		var hasValue bool
+		if name, long := strings.CutPrefix(word, "--"); long {
+			name, _, hasValue = strings.Cut(name, "=")
+			f = known.Lookup(name)
+		} else if len(word) > 1 && word[0] == '-' {
+			if f, hasValue = known.ShorthandLookup(word[1:2]), len(word) > 2; f != nil && hasValue && f.NoOptDefVal != "" {
+				f = nil // such as -hello
+			}
+		}
+		switch {
+		case f == nil:
+			operands = append(operands, word)
+		case hasValue || f.NoOptDefVal != "" || i+1 == len(line):
+			flags = append(flags, word)
+		default:
+			i++
+			flags = append(flags, word, line[i])
+		}
+	}
+	return flags, operands
+}
