@@ -37,8 +37,8 @@ beside each program. A node runs one itself if its configuration file has
 The key file must have the client key, or the credential of an admin. Users
 of 'anode user add' log in with their name, and their credential as password.
 The user "default" may do everything. Its password is the line
-"redis-password: TEXT" in the key file, or else the 32 digits of the key. The key
-is a password only on loopback and with TLS. If the cluster has no keys, a
+"redis-password: TEXT" in the key file, or else the 32 digits of the key. The
+key is a password only on loopback and with TLS. If the cluster has no keys, a
 server on loopback needs no login.
 
 While the cluster requires encryption, clients of other hosts need TLS: set

@@ -36,8 +36,8 @@ var settings = map[string][][2]string{
 		{"feature-level", "the newest feature level that the shards may use, to keep a [downgrade](upgrading.md#downgrade) possible. 0 is the newest level that the binary knows"},
 	},
 	"access": {
-		{"key-file", "the file with the cluster's [keys](operations.md#keys). Without it, everybody who reaches a node can read and write"},
-		{"encryption", "`off`, `on` or `required`: [whether traffic is encrypted](access.md#switch-a-cluster). `anode config example` and `anode setup` write `required`"},
+		{"key-file", "the file with the cluster's [keys](operations.md#keys). Without it, everybody who reaches a node can read and write, so the node starts only on loopback, or with `encryption: off`"},
+		{"encryption", "`off`, `on` or `required`: [whether traffic is encrypted](access.md#switch-a-cluster). The default is that of a new cluster with a `key-file`; [other nodes differ](access.md#the-default-mode)"},
 		{"admin", "the address of the [HTTP endpoint](monitor.md#check-one-node) for status, probes and metrics, or `off`"},
 		{"admin-pprof", "serve Go's profiles at /debug/pprof/ of the admin endpoint"},
 		{"redis", "the address at which the node [serves Redis clients](install.md#serve-redis-clients), or `off`"},
@@ -82,6 +82,10 @@ func defaultOf(key string) string {
 	switch key {
 	case "cluster":
 		return "" // 0 is refused
+	case "encryption":
+		f := File{KeyFile: exampleKeyFile, DataDir: "/nonexistent"}
+		f.defaultEncryption()
+		return f.Encryption.String()
 	case "transaction-timeout", "session-timeout":
 		// 0 leaves these to package leader, whose tests compare its values with the page.
 		return regexp.MustCompile(`# ` + key + `: (\S+)`).FindStringSubmatch(exampleFile)[1]
@@ -138,7 +142,7 @@ func TestPagesShowTheDefaults(t *testing.T) {
 	unit := regexp.MustCompile(`^(\d+)([a-zA-Z]+)$`)
 	for _, c := range []struct{ page, key, text string }{
 		{"../ARCHITECTURE.md", "transaction-timeout", "from the coordinator for %s"},
-		{"access.md", "encryption", "`%s`, the default"},
+		{"access.md", "encryption", "| bootstraps a new cluster | `%s` |"},
 		{"client.md", "watch-history", "the latest %s of changes"},
 		{"guarantees.md", "loss-window", "`loss-window`, %s by default"},
 		{"kernel.md", "bpf-dir", "`%s` by default"},
