@@ -37,7 +37,7 @@ func serveRedis(t *testing.T, cfg client.Config) (db *client.Client, do func(com
 	served := make(chan error)
 	ctx, cancel := context.WithCancel(t.Context())
 	t.Cleanup(cancel)
-	go func() { served <- redis.Serve(ctx, l, db, redis.Config{Timeout: patience}) }()
+	go func() { served <- redis.Serve(ctx, l, db, redis.Config{Timeout: patience, Password: "secret"}) }()
 	conn, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -45,13 +45,15 @@ func serveRedis(t *testing.T, cfg client.Config) (db *client.Client, do func(com
 	stop = sync.OnceFunc(func() { cancel(); conn.Close(); <-served; db.Close() })
 	t.Cleanup(stop)
 	in := bufio.NewReader(conn)
-	return db, func(command, reply string) {
+	do = func(command, reply string) {
 		t.Helper()
 		fmt.Fprintf(conn, "%s\r\n", command)
 		if got, err := in.ReadString('\n'); got != reply+"\r\n" {
 			t.Fatalf("%s: %q, %v", command, got, err)
 		}
-	}, stop
+	}
+	do("AUTH secret", "+OK")
+	return db, do, stop
 }
 
 func TestDumpAndRestoreRedisCollections(t *testing.T) {
