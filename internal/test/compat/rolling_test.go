@@ -67,9 +67,12 @@ func TestRollingUpgrade(t *testing.T) {
 		c.awaitNewestLevel()
 		b.awaitProgress()
 		began := time.Now()
-		if out := c.run(now, "status"); !r.basic && !strings.Contains(out, "encryption: on;") {
-			t.Errorf("a cluster that has run without the setting does not have encryption: on:\n%s", out)
-		}
+		c.await("a cluster that has run without the setting has encryption: on", func() error {
+			if out, errs, _ := c.try(now, "status"); c.mode == "" && !strings.Contains(out, "encryption: on;") {
+				return errors.New(out + errs)
+			}
+			return nil
+		})
 		if r.basic {
 			b.switchTo("on", now)
 			c.await("the status names the old programs", func() error {
