@@ -25,7 +25,7 @@ func init() {
 
 func (c linkedClient) Env() env.Env { return c.env }
 
-func (c linkedClient) RequiresEncryption() bool { return c.conn.RequiresEncryption() }
+func (c linkedClient) RequiresEncryption() bool { return c.conn.Encryption().Required }
 
 func (c linkedClient) Port() uint16 { return c.conn.Port() }
 

@@ -37,7 +37,7 @@ func (c linkedClient) ConfirmServing(ctx context.Context) ([]wire.GroupID, error
 }
 
 func (c linkedClient) Encrypts() error {
-	if c.conn.Encrypts() {
+	if c.conn.Encryption().LoggedIn {
 		return nil
 	}
 	return newError("users", "", ErrUnsupported, errors.New("users need encryption: give all nodes a key file, and set encryption to on or required"))

@@ -10,6 +10,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/fleet"
 	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 // pingEvery is how often a server asks whether the nodes are still those of its cluster.
@@ -23,7 +24,7 @@ func (s *server) watchCluster(ctx context.Context) error {
 		waiting, cancel := context.WithTimeout(ctx, s.cutOffAfter)
 		err := s.db.Ping(waiting)
 		cancel()
-		s.followMode()
+		s.demands.follow(link.Client(s.db).RequiresEncryption(), s.connections)
 		if errors.Is(err, client.ErrRefounded) {
 			return err
 		}

@@ -1,45 +1,50 @@
 package redis
 
 import (
+	"log/slog"
 	"net"
-
-	"github.com/anodekv/anode/internal/client/link"
+	"sync"
+	"sync/atomic"
 )
 
-// A cluster with encryption: required serves nobody without a key, and sends nothing in plaintext.
-// A server must not be a way around that, also if the cluster is switched while the server runs.
+// demands holds a server to what its cluster demands. A cluster with encryption: required serves
+// nobody without a key, and sends nothing in plaintext. A server must not be a way around that,
+// also if the cluster is switched while the server runs. Any goroutine may call the methods.
+type demands struct {
+	hasPassword bool
+	log         *slog.Logger
 
-// forbids returns why the cluster's mode forbids a connection, or nothing. The permissions of a
-// Unix socket stand in for a password.
-func (s *server) forbids(sock net.Conn) string {
+	required atomic.Bool
+	warning  sync.Once
+}
+
+// refusal returns why the cluster's mode forbids a connection, or nothing. It logs the first one.
+// The permissions of a Unix socket stand in for a password.
+func (d *demands) refusal(sock net.Conn) (why string) {
 	from, byTCP := sock.RemoteAddr().(*net.TCPAddr)
 	_, withTLS := sock.(secured)
 	switch {
-	case !byTCP || !s.required.Load():
+	case !byTCP || !d.required.Load():
 		return ""
-	case s.Password == "":
-		return "the cluster requires encryption, and this server has no password: set Password in its redis.Config"
+	case !d.hasPassword:
+		why = "the cluster requires encryption, and this server has no password: set Password in its redis.Config"
 	case !withTLS && !from.IP.IsLoopback():
-		return "the cluster requires encryption, and this server has no TLS: restart it with tls-cert and tls-key"
+		why = "the cluster requires encryption, and this server has no TLS: restart it with tls-cert and tls-key"
+	default:
+		return ""
 	}
-	return ""
+	d.warning.Do(func() { d.log.Error("the Redis server refuses clients, because " + why) })
+	return why
 }
 
-// followMode notes the mode of the cluster, and closes the connections that it forbids from now on.
-func (s *server) followMode() {
-	required := link.Client(s.db).RequiresEncryption()
-	if s.required.Swap(required) || !required {
+// follow notes the mode of the cluster, and closes the connections that it forbids from now on.
+func (d *demands) follow(required bool, open func() []*conn) {
+	if before := d.required.Swap(required); before || !required {
 		return
 	}
-	for _, c := range s.connections() {
-		if why := s.forbids(c.sock); why != "" {
-			s.warnOfMode(why)
+	for _, c := range open() {
+		if d.refusal(c.sock) != "" {
 			c.kill()
 		}
 	}
-}
-
-// warnOfMode logs once why clients are refused.
-func (s *server) warnOfMode(why string) {
-	s.modeWarning.Do(func() { s.Log.Error("the Redis server refuses clients, because " + why) })
 }

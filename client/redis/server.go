@@ -32,6 +32,7 @@ import (
 	"github.com/anodekv/anode/client/redis/internal/fleet"
 	"github.com/anodekv/anode/client/redis/internal/script"
 	"github.com/anodekv/anode/internal/access/audit"
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 const (
@@ -89,6 +90,7 @@ type server struct {
 	hints     *command.Hints
 	users     userTable
 	guesses   guesses
+	demands   demands
 	audit     *audit.Log
 	denials   acl.Denials
 	stats     statistics
@@ -104,9 +106,6 @@ type server struct {
 	// cutOff is set while no node has answered for cutOffAfter.
 	cutOff      atomic.Pointer[error]
 	cutOffAfter time.Duration
-	// required is set while the cluster requires encryption. See [server.forbids].
-	required    atomic.Bool
-	modeWarning sync.Once
 
 	mu     sync.Mutex
 	conns  map[int64]*conn
@@ -163,7 +162,6 @@ func serve(ctx context.Context, l *relay, db *client.Client, cfg Config) error {
 
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	s.followMode()
 	s.tasks.Go(func() { s.store.FollowLevel(work) })
 	s.tasks.Go(func() { s.stats.followRate(work) })
 	s.tasks.Go(func() { s.countKeys(inPassing) }) // so that the first INFO has a count
@@ -197,6 +195,8 @@ func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config
 	s.audit, s.authTimeout = audit.New(cfg.Log), authTimeout
 	s.denials.Log = s.audit
 	s.hints = command.NewHints(memory.Limit() / hintShare)
+	s.demands.hasPassword, s.demands.log = cfg.Password != "", cfg.Log
+	s.demands.required.Store(link.Client(db).RequiresEncryption())
 	s.users.init(db)
 	s.stats.init()
 	s.keys.onRequest = onRequest
@@ -240,10 +240,8 @@ func (s *server) admit(sock net.Conn) *conn {
 		sock = secured{secure}
 	}
 	out := newOutput(sock)
-	refusal := s.forbids(sock)
-	if refusal != "" {
-		s.warnOfMode(refusal)
-	} else if len(s.conns) >= s.MaxClients {
+	refusal := s.demands.refusal(sock)
+	if refusal == "" && len(s.conns) >= s.MaxClients {
 		refusal = "max number of clients reached"
 	}
 	if refusal != "" {

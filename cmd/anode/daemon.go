@@ -49,7 +49,8 @@ func asDaemon(cmd *cobra.Command) (context.Context, context.CancelFunc, *slog.Lo
 
 // newLog returns a log in the format of --output.
 func newLog(w io.Writer, output string) *slog.Logger {
-	if w = printable.Quoted(w); output == "json" {
+	w = printable.Quoted(w)
+	if output == "json" {
 		return slog.New(slog.NewJSONHandler(w, nil))
 	}
 	return slog.New(slog.NewTextHandler(w, nil))

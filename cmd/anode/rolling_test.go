@@ -231,10 +231,9 @@ func TestSlowKeysAreChanged(t *testing.T) {
 	if out, _ := try("client-new", patience, "get", "changes"); out != fmt.Sprintln(adds) {
 		t.Errorf("%q after %d additions", out, adds)
 	}
-	for _, keys := range []string{"client-old", "client-both"} {
-		if out, exit := try(keys, time.Second, "get", "changes"); exit != 1 {
-			t.Errorf("with %s: exit code %d, %s", keys, exit, out)
-		}
+	add("client-both") // it logs in with its second key
+	if out, exit := try("client-old", time.Second, "get", "changes"); exit != 1 {
+		t.Errorf("with the old key: exit code %d, %s", exit, out)
 	}
 }
 

@@ -69,7 +69,8 @@ func (k *keptSettings) learn(ctx context.Context, servers []string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	learned, err := k.settings.Learn(nodes)
-	if k.learned = true; err != nil || learned == nil {
+	k.learned = true
+	if err != nil || learned == nil {
 		return err
 	}
 	k.log.Info("the node takes settings from its cluster, and keeps them in its data directory", "settings", strings.Join(learned, ", "))

@@ -73,7 +73,7 @@ func TestSlowDeletePrefix(t *testing.T) {
 		s.wantFrom(script.String(), 0, "", "", "txn")
 	}
 	s.want(0, "", "", "txn", "put p 1; put p0 1; put q/1 1; put r/1 1; put star* 1")
-	s.want(0, "", "anode delete --prefix 'p/'", "delete", "p/*")
+	s.want(0, "", "anode delete --prefix p/\n", "delete", "p/*")
 	s.want(0, "", "", "delete", "star*")
 	s.want(0, "", "* is no wildcard", "scan", "p/*")
 	s.want(0, "deleted: 0 keys that begin with p/*\n", "* is no wildcard", "delete", "--prefix", "p/*")

@@ -118,21 +118,19 @@ func (f *facts) join(ctx context.Context) (directory.Directory, error) {
 
 // settleMode lets [Config.Joining] decide about a provisional mode, when the node has its name.
 // Until then the node could not tell a new cluster from one whose other nodes are down.
-func (n *Node) settleMode(run context.Context) error {
-	if n.status.provisional.Load() && n.cfg.Joining != nil {
-		var servers []string
-		if s := n.facts.standing(); s.Recalled || !s.Founder {
-			for _, node := range n.topology().Nodes {
-				servers = append(servers, net.JoinHostPort(node.Host, strconv.Itoa(int(node.Port))))
-			}
-		}
-		if err := n.cfg.Joining(run, servers); run.Err() != nil {
-			return nil
-		} else if err != nil {
-			return err
+func (f *facts) settleMode(run context.Context) error {
+	if f.cfg.Joining == nil {
+		return nil
+	}
+	var servers []string
+	if s := f.standing(); s.Recalled || !s.Founder {
+		for _, node := range f.view().Topology.Nodes {
+			servers = append(servers, net.JoinHostPort(node.Host, strconv.Itoa(int(node.Port))))
 		}
 	}
-	n.status.provisional.Store(false)
+	if err := f.cfg.Joining(run, servers); run.Err() == nil { // a stop is no failure
+		return err
+	}
 	return nil
 }
 

@@ -266,8 +266,11 @@ func (n *Node) startReplicas(run context.Context) error {
 	}
 	n.founding.Store(n.view().Directory.Founding)
 	n.facts.logFounding()
-	if err := n.settleMode(run); err != nil || run.Err() != nil {
-		return err
+	if n.status.provisional.Load() {
+		if err := n.facts.settleMode(run); err != nil || run.Err() != nil {
+			return err
+		}
+		n.status.provisional.Store(false)
 	}
 	n.facts.warnOfConfig()
 	n.background(func() error { return n.stopWithoutName(run) })

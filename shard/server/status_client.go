@@ -113,7 +113,8 @@ func (r *reporter) latest() summary {
 	s := *r.summary.Load()
 	counts := r.audit.Counts()
 	s.Encryption, s.Logins, s.FailedLogins, s.Denials = r.cfg.Encryption.String(), counts.Logins, counts.FailedLogins, counts.Denials
-	if s.EncryptionState = status.Final; r.provisional.Load() {
+	s.EncryptionState = status.Final
+	if r.provisional.Load() {
 		s.EncryptionState = status.Provisional
 	}
 	s.ClearClients, s.ClearHosts = r.clearClients.count()

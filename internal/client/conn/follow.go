@@ -277,18 +277,18 @@ func (c *Conn) Hint() error {
 	return c.base.LoginFailure()
 }
 
-// RequiresEncryption reports whether some node had encryption: required when it last answered.
-func (c *Conn) RequiresEncryption() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.ContainsFunc(c.follower.ports, func(n *basePort) bool {
-		return n.roles&roleNode != 0 && n.mode == wire.EncryptionRequired
-	})
+// Encryption is what a client knows about the encryption of its cluster.
+type Encryption struct {
+	// LoggedIn: the client has a login, and encrypts.
+	LoggedIn bool
+	// Required: some node had encryption: required when it last answered.
+	Required bool
 }
 
-// Encrypts reports whether the client has a login.
-func (c *Conn) Encrypts() bool {
+// Encryption returns the present state.
+func (c *Conn) Encryption() Encryption {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.cipher != nil
+	requires := func(n *basePort) bool { return n.roles&roleNode != 0 && n.mode == wire.EncryptionRequired }
+	return Encryption{LoggedIn: c.cipher != nil, Required: slices.ContainsFunc(c.follower.ports, requires)}
 }

@@ -55,9 +55,10 @@ func inheritedMode(nodes []*status.Node) (strongest wire.Encryption) {
 	}
 	for _, n := range nodes {
 		mode, _ := parseEncryption(n.Encryption)
-		if strongest = max(strongest, mode); n.EncryptionState == "" {
-			strongest = max(strongest, wire.EncryptionOn)
+		if n.EncryptionState == "" {
+			mode = max(mode, wire.EncryptionOn)
 		}
+		strongest = max(strongest, mode)
 	}
 	return strongest
 }

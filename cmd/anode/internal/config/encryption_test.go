@@ -32,7 +32,7 @@ func TestEncryption(t *testing.T) {
 	}
 }
 
-// modeOf loads the settings of a node without a line for encryption, and keeps them as a start does.
+// modeOf loads the settings of a node without a line for encryption, and keeps them.
 func modeOf(t *testing.T, dir, keys string) (Settings, string) {
 	t.Helper()
 	s, _ := promises(t, dir, keys)
