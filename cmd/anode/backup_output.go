@@ -95,7 +95,7 @@ func (r *backupRun) stranded(report *backup.Report) (err error) {
 	for _, id := range report.Stranded {
 		if int(id) < len(groups) {
 			err = errors.Join(err, fmt.Errorf("%v is on the nodes %s, and %s has no recent backup of any of them",
-				id, strings.Join(groups[id].Members, ", "), r.into))
+				id, printable.Line(strings.Join(groups[id].Members, ", ")), r.into))
 		}
 	}
 	if err == nil {

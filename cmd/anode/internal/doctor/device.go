@@ -11,6 +11,7 @@ import (
 
 	"github.com/anodekv/anode/bpf"
 	"github.com/anodekv/anode/internal/base/hostnet"
+	"github.com/anodekv/anode/internal/base/printable"
 )
 
 // frameBytes is the size of the headers in a packet: IP, UDP and the frame. The MTU does not
@@ -71,11 +72,11 @@ func (m *Machine) state(d Device, t Target) Finding {
 	f := ok("interface", "%s, driver %s, %v", d.Name, cmp.Or(d.Driver, "unknown"), d.Networks)
 	switch {
 	case !d.Up:
-		return f.fail("the interface is down", "ip link set "+d.Name+" up")
+		return f.fail("the interface is down", "ip link set "+printable.Shell(d.Name)+" up")
 	case !d.Ethernet:
 		return f.fail("offloads need an Ethernet interface, and this is a tunnel", "use an address of an Ethernet interface for the node")
 	case len(d.Networks) == 0 && len(t.Members) == 0: // a node may have its address on another one
-		return f.fail("offloads need an IPv4 or IPv6 address", "ip address add ADDRESS/LENGTH dev "+d.Name)
+		return f.fail("offloads need an IPv4 or IPv6 address", "ip address add ADDRESS/LENGTH dev "+printable.Shell(d.Name))
 	}
 	return f
 }
@@ -90,10 +91,10 @@ func (m *Machine) mtu(d Device, t Target) Finding {
 	switch room := d.MTU - headers; {
 	case room < most:
 		return f.warn(fmt.Sprintf("log entries up to %d bytes could be offloaded, and here only %d fit one packet", most, max(room, 0)),
-			fmt.Sprintf("ip link set %s mtu 1500, on all nodes and on the network between them", d.Name))
+			fmt.Sprintf("ip link set %s mtu 1500, on all nodes and on the network between them", printable.Shell(d.Name)))
 	case d.MTU > pageMTU && t.Node != nil && t.Node.NativeXDP && d.hasNativeXDP():
 		return f.warn(fmt.Sprintf("in most drivers, native XDP needs an MTU up to about %d", pageMTU),
-			fmt.Sprintf("ip link set %s mtu 1500; tcx works with any MTU", d.Name))
+			fmt.Sprintf("ip link set %s mtu 1500; tcx works with any MTU", printable.Shell(d.Name)))
 	}
 	return f
 }
@@ -114,7 +115,7 @@ func (m *Machine) queues(d Device, t Target) Finding {
 	if n == 1 && cpus > 1 && d.Driver != "veth" {
 		return f.warn("with one queue, one CPU handles all packets",
 			fmt.Sprintf("ethtool -L %[1]s combined %[2]d; if the card has only one queue: echo %[3]x > /sys/class/net/%[1]s/queues/rx-0/rps_cpus (for tcx only)",
-				d.Name, cpus, uint64(1)<<min(cpus, 32)-1))
+				printable.Shell(d.Name), cpus, uint64(1)<<min(cpus, 32)-1))
 	}
 	flow := "udp4"
 	if t.self().Is6() {
@@ -122,7 +123,7 @@ func (m *Machine) queues(d Device, t Target) Finding {
 	}
 	if n > 1 && slices.Contains(d.HashedByAddress, flow) {
 		return f.warn("the NIC chooses the queue of a datagram by its addresses alone, so one CPU handles all shards between two nodes",
-			fmt.Sprintf("ethtool -N %s rx-flow-hash %s sdfn", d.Name, flow))
+			fmt.Sprintf("ethtool -N %s rx-flow-hash %s sdfn", printable.Shell(d.Name), flow))
 	}
 	return f
 }
@@ -139,12 +140,12 @@ func (m *Machine) offloads(d Device) (all []Finding) {
 	rx, tx := onOff(d.Offloads, "rx"), onOff(d.Offloads, "tx")
 	f := ok("checksum offload", "rx %s, tx %s", rx, tx)
 	if rx == "off" || tx == "off" {
-		f = f.warn("the card does not compute checksums", fmt.Sprintf("ethtool -K %s rx on tx on", d.Name))
+		f = f.warn("the card does not compute checksums", fmt.Sprintf("ethtool -K %s rx on tx on", printable.Shell(d.Name)))
 	}
 	all = append(all, f)
 	f = ok("lro", "%s", onOff(d.Offloads, "lro"))
 	if d.Offloads["lro"] {
-		f = f.warn("native XDP does not work with LRO, and merged packets are not offloaded", fmt.Sprintf("ethtool -K %s lro off", d.Name))
+		f = f.warn("native XDP does not work with LRO, and merged packets are not offloaded", fmt.Sprintf("ethtool -K %s lro off", printable.Shell(d.Name)))
 	}
 	// GRO merges datagrams only if a setting of its own is on.
 	return append(all, f, ok("gro", "%s", onOff(d.Offloads, "gro")))
