@@ -136,6 +136,10 @@ func TestRedisServersWithAKeyNeedALogin(t *testing.T) {
 	succeeds(t, separate.Start())
 	t.Cleanup(func() { _ = separate.Wait() })
 	for _, addr := range []string{host + ":6379", host + ":6380"} {
+		await(t, "the server listens", func() bool {
+			conn, err := net.Dial("tcp", addr)
+			return err == nil && conn.Close() == nil
+		})
 		redisPID(t, addr, "AUTH "+clientHex+"\nSET k v")
 		if got := tellRedis(t, addr, "GET k\nAUTH wrong\nGET k"); strings.Count(got, "-NOAUTH") != 2 {
 			t.Errorf("%s answers %q", addr, got)
