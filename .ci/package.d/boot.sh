@@ -12,8 +12,10 @@ mount -t bpf -o mode=700 bpf /sys/fs/bpf
 mount_cgroups
 mount -t tmpfs -o mode=755 tmpfs /run
 for dir in etc usr var; do
-  mkdir -p "/run/over/$dir"/{upper,work}
-  mount -t overlay -o "lowerdir=/$dir,upperdir=/run/over/$dir/upper,workdir=/run/over/$dir/work" overlay "/$dir"
+  over=/run/over/$dir
+  [[ $dir != var ]] || over=$(mktemp -d ~/var-XXXXXX) # a node refuses a data directory in memory
+  mkdir -p "$over"/{upper,work}
+  mount -t overlay -o "lowerdir=/$dir,upperdir=$over/upper,workdir=$over/work" overlay "/$dir"
 done
 for dir in /tmp /dev/shm /etc/systemd /etc/dpkg/dpkg.cfg.d /var/lib/apt/lists /usr/local /usr/lib/systemd/system{,-generators}; do
   mount -t tmpfs tmpfs "$dir"

@@ -31,7 +31,9 @@ func (p *processes) cutPower() [3]string {
 // comes with a warning about transactions.
 func TestSlowLossesAreReported(t *testing.T) {
 	t.Parallel()
-	p := startProcesses(t)
+	p := newProcesses(t)
+	p.configure("durability: async")
+	p.start()
 	db := p.open()
 	for g := range topology.ID(2) {
 		if err := db.Put(within(t, patience), keyOf(g), nil); err != nil {

@@ -82,7 +82,8 @@ type cluster struct {
 	t     *testing.T
 	dir   string
 	nodes [3]*launch.Process
-	mode  string // the setting encryption, or empty
+	// mode and durability are the settings encryption and durability, or empty.
+	mode, durability string
 }
 
 // newCluster writes the files of a cluster with offloads. It starts no node.
@@ -101,14 +102,6 @@ func newCluster(t *testing.T, shards int) *cluster {
 		}
 	})
 	return c
-}
-
-// configure adds a line to the configuration file.
-func (c *cluster) configure(line string) {
-	c.t.Helper()
-	config, err := os.ReadFile(c.path("anode.yaml"))
-	c.must(err)
-	c.write("anode.yaml", string(config)+line+"\n")
 }
 
 func (c *cluster) path(name string) string { return filepath.Join(c.dir, name) }
@@ -137,6 +130,9 @@ func (c *cluster) command(ctx context.Context, b build, args ...string) *exec.Cm
 		"ANODE_TIMEOUT=" + patience.String(), "ANODE_NODE=n0", "ANODE_DATA_DIR=" + c.dataDir(0)}
 	if c.mode != "" {
 		env = append(env, "ANODE_ENCRYPTION="+c.mode)
+	}
+	if c.durability != "" {
+		env = append(env, "ANODE_DURABILITY="+c.durability)
 	}
 	for len(args) > 0 && strings.HasPrefix(args[0], "ANODE_") {
 		env, args = append(env, args[0]), args[1:]

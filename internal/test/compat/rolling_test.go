@@ -33,7 +33,7 @@ func TestRollingUpgrade(t *testing.T) {
 	eachRelease(t, rolling, func(t *testing.T, r release, old, now build) {
 		c := newCluster(t, 4)
 		if !r.last() {
-			c.configure("durability: async") // so that the kernels acknowledge entries throughout
+			c.durability = "async" // so that the kernels acknowledge entries throughout
 		}
 		c.startAll(old)
 		stamp := c.checkStamps(old, now)

@@ -63,7 +63,8 @@ func (s *survey) note(format string, args ...any) { s.found[fmt.Sprintf(format, 
 func examine(t *testing.T, v *vocabulary, client, node build, metricsQuery string) set {
 	s := &survey{cluster: newCluster(t, 2), vocabulary: v, client: client, node: node, found: set{}}
 	defer s.erase()
-	s.mode = "off" // the default differs between the builds, and with it the fields of the status
+	// The defaults differ between the builds, and with them the fields of the status.
+	s.mode, s.durability = "off", "async"
 	s.startAll(node)
 	if client == node {
 		s.commandLine()

@@ -34,6 +34,7 @@ const (
 key-file: keys
 encryption: off
 memory-limit: 512MiB
+durability: async
 offload: auto
 commit: log
 heartbeat: 200ms
