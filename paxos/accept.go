@@ -172,11 +172,15 @@ func (c *Core) stepAccepted(m *Message) {
 
 // acked records that a follower holds the log up to op, and reports whether that is new.
 func (c *Core) acked(r ReplicaID, op Op) bool {
+	joined := !c.followers.known(r)
 	if !c.followers.ack(c.now, r, op, &c.log) {
 		return false
 	}
 	c.leases.acked(r, op)
 	c.advanceChosen()
+	if joined && !c.lead.established && !c.knowsTime() && !c.clocks.isMeasured(r) {
+		c.sendHeartbeat() // clients would wait for the next one
+	}
 	return true
 }
 
@@ -185,7 +189,7 @@ func (c *Core) advanceChosen() {
 	own, _ := c.durable()
 	m := &c.members
 	q := m.quorumOp(own, c.followers.acked)
-	if !c.lead.established && q >= c.start && (m.alone() || m.majorityWithSelf(c.followers.known) && m.isMajority(c.clocks.count())) {
+	if !c.lead.established && q >= c.start && (m.alone() || m.majorityWithSelf(c.followers.known) && c.knowsTime()) {
 		c.lead.established = true
 	}
 	if c.lead.sealed != nil {

@@ -24,7 +24,8 @@ func newHotPath(t testing.TB, commandBytes int) *hotPath {
 	g.carry = func(packet) {}
 	g.startFormed()
 	p := &hotPath{leader: g.hosts[0].core, follower: g.hosts[1].core, command: make([]byte, commandBytes)}
-	echo := frame(wire.KindEcho, 0, 0, 0, echoBody.Append(nil, &Echo{}))
+	p.leader.Tick(0) // for the first heartbeat
+	echo := frame(wire.KindEcho, 0, 0, 0, echoBody.Append(nil, &Echo{Nonce: 1}))
 	echo.Sender, echo.Incarnation = 1, 1
 	p.leader.Step(0, Message{Frame: echo})
 	p.leader.Ready()

@@ -88,6 +88,70 @@ func TestANewLeaderKnowsTheClocksOfAMajority(t *testing.T) {
 	}
 }
 
+// delaysMoveTheClock lets all messages take 40 ms, and replaces the leader. The clocks agree. It
+// returns the first error in the time of a leader that serves, or nothing.
+func delaysMoveTheClock(t *testing.T, n int) string {
+	const step, steps = 5 * wire.Millisecond, 8
+	g := quietGroup(t, n, DefaultLimits())
+	var underWay [steps][]packet
+	served := map[ReplicaID]bool{}
+	for i := range 400 {
+		if i == 50 {
+			g.crash(g.hosts[0])
+		}
+		g.now = g.now.Add(step)
+		arriving := underWay[i%steps]
+		underWay[i%steps] = nil
+		g.carry = func(p packet) { underWay[i%steps] = append(underWay[i%steps], p) }
+		for _, p := range arriving {
+			g.deliver(p)
+			if h := g.serving(); h != nil {
+				served[h.id] = true
+				if off := Duration(h.core.Wall(g.now) - int64(g.now)); off != 0 {
+					return fmt.Sprintf("the time of leader %d is off by %d ms", h.id, off/wire.Millisecond)
+				}
+			}
+		}
+		for _, h := range g.hosts {
+			g.tick(h)
+		}
+	}
+	if len(served) < 2 {
+		return "no second leader has served"
+	}
+	return ""
+}
+
+func TestDelaysDoNotMoveTheLogsClock(t *testing.T) {
+	for _, n := range []int{3, 5} {
+		if wrong := delaysMoveTheClock(t, n); wrong != "" {
+			t.Errorf("%d members: %s", n, wrong)
+		}
+	}
+}
+
+// mergesTooEarly has five members. A call began at 100. The new leader 1 and the voter 2 have its
+// proposal. The former leader and the voter 3 were last heard before the call.
+func mergesTooEarly() string {
+	c := Core{now: 150}
+	c.cfg.Self = 1
+	c.members, _ = membersNamed([]string{"a", "b", "c", "d", "e"}, "b")
+	for r, wall := range []int64{90, 150, 110, 95} {
+		c.clocks.learn(ReplicaID(r), wall, c.now)
+	}
+	c.change.votes[1], c.change.votes[2], c.change.votes[3] = &vote{}, &vote{}, &vote{}
+	if at := c.mergeWall(); at < 100 {
+		return fmt.Sprint("the proposal gets the time ", at)
+	}
+	return ""
+}
+
+func TestAMergedProposalIsNotOlderThanItsCall(t *testing.T) {
+	if wrong := mergesTooEarly(); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
 // A group of one has only its own clock.
 func TestAGroupOfOneHasOneClock(t *testing.T) {
 	g := quietGroup(t, 1, DefaultLimits())
@@ -102,7 +166,7 @@ func TestTheLowerOfTwoClocksCounts(t *testing.T) {
 	var c Core
 	c.clocks.learn(0, int64(hour), 0)
 	c.clocks.learn(1, 5, 0)
-	if wall := c.Wall(0); wall != 5 {
+	if wall := c.EarliestWall(0); wall != 5 {
 		t.Errorf("the time is %d", wall)
 	}
 }

@@ -384,8 +384,8 @@ func (c *Core) check() {
 		violated("promised view %d in epoch %d", c.promised, c.formation.Epoch)
 	case c.status.hasState() && c.formation.Stage != Served:
 		violated("%v in a group that is %v", c.status, c.formation.Stage)
-	case c.serving() && !c.members.alone() && !c.members.isMajority(c.clocks.count()):
-		violated("serving, but only %d clocks are known", c.clocks.count())
+	case c.serving() && !c.knowsTime():
+		violated("serving, but too few of the %d known clocks are measured", c.clocks.count())
 	case c.vector[c.cfg.Self] != c.incarnation:
 		violated("own incarnation %d, vector %v", c.incarnation, c.vector)
 	case c.fencing && (c.status != Normal || c.target < c.promised || c.target == c.promised && !c.xfer.active()):

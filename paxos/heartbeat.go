@@ -13,7 +13,9 @@ import (
 type leaderState struct {
 	// established: a majority holds the log with which the view began. The leader serves no client
 	// before, because it may not have applied all ops that were chosen in earlier views.
+	// It also waits for [Core.knowsTime].
 	established bool
+	began       Time
 	// silent: the leader has heard from fewer than f followers for an election timeout. It then
 	// sends nothing more in this view, so that followers which still receive its messages elect
 	// another leader.
@@ -49,7 +51,7 @@ func (c *Core) resetLeader(heard Time) {
 
 func (c *Core) startLeading() {
 	c.resetLeader(c.now)
-	c.lead.heartbeatTimes = newSendTimes(nonceMemory)
+	c.lead.began, c.lead.heartbeatTimes = c.now, newSendTimes(nonceMemory)
 	if c.cfg.Timing.Lease > 0 && !c.members.alone() {
 		c.leases.start(c.cfg.Limits.Window)
 	}
@@ -194,7 +196,7 @@ func (c *Core) stepEcho(m *Message, e *Echo) {
 	sent := c.lead.heartbeatTimes.when(e.Nonce)
 	c.followers.echo(c.now, m.Sender, e, sent, c.log.last())
 	c.leases.echoed(m.Sender, sent, e.Lease)
-	c.clocks.learn(m.Sender, e.Wall, c.now)
+	c.learnEchoed(m.Sender, e, sent)
 	c.fitness.Answered(c.now, m.Sender, e.Nonce)
 	c.fitness.Reported(m.Sender, e.Report)
 	c.presence.followed[m.Sender] = c.now

@@ -155,6 +155,10 @@ func TestMutantFencedTwice(t *testing.T) {
 
 // One wrong wall clock changes the time in the log.
 func TestMutantOneClock(t *testing.T) {
+	for _, name := range []string{"delay-is-skew", "serves-unmeasured"} {
+		mutant.Catch(t, name, "the clocks of paxos", func() string { return delaysMoveTheClock(t, 3) })
+	}
+	mutant.Catch(t, "merged-before-call", "the clocks of paxos", mergesTooEarly)
 	mutant.Catch(t, oneClock, "the clocks of paxos", func() string { return oneClockIsWrong(t, 3) })
 }
 

@@ -109,7 +109,7 @@ func (c *Core) appendMerged() {
 	c.merged += uint64(len(rest))
 	for len(rest) > 0 {
 		n, size := c.cut(rest)
-		c.log.own(batchBody.Append(c.log.cut(size), &Batch{Proposed: c.Wall(c.now), Commands: rest[:n]}))
+		c.log.own(batchBody.Append(c.log.cut(size), &Batch{Proposed: c.mergeWall(), Commands: rest[:n]}))
 		rest = rest[n:]
 	}
 }

@@ -95,6 +95,7 @@ func (c *Core) startViewChange(v View) {
 	c.save()
 	c.xfer.abort()
 	c.resetLeader(0)
+	c.clocks.forgetMeasured()
 	c.detector = failureDetector{}
 	c.change.attempts++
 	c.change.voted = false

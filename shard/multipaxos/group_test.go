@@ -61,6 +61,15 @@ type group struct {
 	// proofs.
 	skew      [members]wire.Duration
 	proofSkew wire.Duration
+	// lag is how much longer datagrams take from one member to another. underWay has them.
+	lag      [members][members]wire.Duration
+	underWay []lagging
+}
+
+type lagging struct {
+	transport.Datagram
+	to      int
+	arrives wire.Time
 }
 
 type member struct {
@@ -137,6 +146,10 @@ func (m *member) Send(batch []transport.Datagram) error {
 			g.answers = append(g.answers, copied)
 			continue
 		}
+		if lag := g.lag[g.indexOf(m)][i]; lag > 0 {
+			g.underWay = append(g.underWay, lagging{copied, i, g.now.Add(lag)})
+			continue
+		}
 		g.members[i].inbox = append(g.members[i].inbox, copied)
 		if g.tap != nil {
 			g.tap(g.members[i], copied)
@@ -165,6 +178,12 @@ func (g *group) step(m *member, in ...transport.Datagram) {
 func (g *group) run(d wire.Duration) {
 	g.tb.Helper()
 	for end := g.now.Add(d); g.now < end; g.now = g.now.Add(turn) {
+		g.underWay = slices.DeleteFunc(g.underWay, func(d lagging) bool {
+			if d.arrives <= g.now {
+				g.members[d.to].inbox = append(g.members[d.to].inbox, d.Datagram)
+			}
+			return d.arrives <= g.now
+		})
 		for _, m := range g.members {
 			in := m.inbox
 			m.inbox = nil

@@ -30,7 +30,9 @@ func (e *Engine) Ready(t replica.Instant) (out replica.Ready) {
 	if e.leader.Leads() {
 		e.steady.watch(t.Now, e.core, e.state)
 	}
-	e.leader.SetTime(t.Now, txn.Timestamp(e.core.Wall(t.Now)))
+	wall := e.core.Wall(t.Now)
+	e.leader.SetTime(t.Now, txn.Timestamp(wall))
+	e.leader.SetWallError(wire.Duration(wall - e.core.EarliestWall(t.Now)))
 	if silence := e.leader.Silence(); silence > 0 { // Tick ends the patience
 		e.core.Expect(t.Now, silence)
 	}

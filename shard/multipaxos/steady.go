@@ -20,6 +20,8 @@ type steadyClock struct {
 	// has seen no fresh entry since it started, and trusts the wall clocks.
 	time txn.Timestamp
 	at   wire.Time
+	// under is the shift that the state had when time was last known.
+	under txn.Timestamp
 	// leads means that shift is that of the last step in this leader's log or queue.
 	leads bool
 	shift txn.Timestamp
@@ -50,14 +52,16 @@ func (c *steadyClock) watch(now wire.Time, core *paxos.Core, state *participant.
 	if !c.leads {
 		var last txn.Timestamp
 		last, c.shift = state.Steady()
-		if c.leads = true; c.time == 0 {
+		// A leader may have taken a long delay for a step. To count from before that step would undo
+		// it, and end the keys that were written since too early.
+		if c.leads = true; c.time == 0 || c.under != c.shift {
 			// A clock that is behind the log says nothing about the time that has passed since. If
 			// fewer than a majority are, another one counts.
 			trusted := wall
 			if wall-c.shift < last-times.LeastStep {
 				trusted = txn.Timestamp(core.LatestWall(now))
 			}
-			c.time, c.at = max(trusted-c.shift, last), now
+			c.time, c.at, c.under = max(trusted-c.shift, last), now, c.shift
 		}
 	}
 	if c.compare(now, wall) {
@@ -67,10 +71,11 @@ func (c *steadyClock) watch(now wire.Time, core *paxos.Core, state *participant.
 
 // follow reads the steady clock from the last entry, unless that is old.
 func (c *steadyClock) follow(now wire.Time, core *paxos.Core, state *participant.State) {
-	if !c.leads {
-		if last, shift := state.Steady(); core.Shows(now, int64(last+shift), times.FreshWithin) {
-			c.time, c.at = last, now
-		}
+	last, shift := state.Steady()
+	if c.leads {
+		c.under = shift
+	} else if core.Shows(now, int64(last+shift), times.FreshWithin) {
+		c.time, c.at, c.under = last, now, shift
 	}
 }
 

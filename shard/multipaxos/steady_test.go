@@ -20,7 +20,8 @@ type clocked struct {
 	*group
 	clients txn.ClientID
 	written map[string]wire.Time
-	wrong   string // the first key that expired at a wrong time
+	askedAt wire.Time // of the last request
+	wrong   string    // the first key that expired at a wrong time
 }
 
 func newClocked(tb testing.TB) *clocked {
@@ -41,6 +42,7 @@ func (c *clocked) set(by wire.Duration, members ...int) {
 // request sends a request to the leader, with a proof of the address by its clock.
 func (c *clocked) request(kind wire.Kind, body []byte) []byte {
 	c.proofSkew = c.skew[c.indexOf(c.leader())]
+	c.askedAt = c.now
 	return c.ask(kind, body).Body
 }
 

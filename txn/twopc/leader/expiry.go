@@ -8,8 +8,8 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// Expiry. When a key is due by the wall clocks of the group, the leader proposes a Sweep. The key
-// keeps its value until that is applied.
+// Expiry. When a key is certainly due by the wall clocks of the group, the leader proposes a Sweep.
+// The key keeps its value until that is applied.
 
 // sweepDeadline returns when to search for keys that are due, and false if there is no need.
 func (l *Leader) sweepDeadline() (wire.Time, bool) {
@@ -21,7 +21,7 @@ func (l *Leader) sweepDeadline() (wire.Time, bool) {
 		return max(at, l.now), true
 	}
 	first, ok := l.state.NextExpiry()
-	return max(at, l.now.Add(min(wire.Duration(first-l.wall()), times.LongestSweepWait))), ok
+	return max(at, l.now.Add(min(wire.Duration(first-l.earliestWall()), times.LongestSweepWait))), ok
 }
 
 // sweep proposes a Sweep if that would delete a key. It reports whether it has searched.
@@ -29,11 +29,11 @@ func (l *Leader) sweep() bool {
 	if at, ok := l.sweepDeadline(); !ok || at > l.now {
 		return false
 	}
-	work, spared := l.order.PlanSweep(l.now, l.wall(), l.state.Level() >= feature.Turns)
+	work, spared := l.order.PlanSweep(l.now, l.earliestWall(), l.state.Level() >= feature.Turns)
 	if work == nil {
 		return true
 	}
-	m := twopc.Sweep{Until: l.wall(), Shift: l.state.Store().Shift()}
+	m := twopc.Sweep{Until: l.earliestWall(), Shift: l.state.Store().Shift()}
 	if (participant.Locks{Reader: l.state}).NamesSwept() {
 		var keys [][]byte
 		for i := range work.Writes {
