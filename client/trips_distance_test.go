@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -27,6 +28,31 @@ func TestRoundTripsToNearAndFarShards(t *testing.T) {
 			t.Errorf("a View of two reads takes %.2f round trips", trips)
 		}
 	})
+}
+
+// putsAfterTheNetworkHasSlowed lets the nodes meet on a fast network, and then delays all packets.
+// With sync, what the fast path saves is known from heartbeats, which go back to before the delay.
+func putsAfterTheNetworkHasSlowed(t *testing.T) (wrong string) {
+	synctest.Test(t, func(t *testing.T) {
+		var trip atomic.Int64
+		trip.Store(int64(near))
+		between := func(int, int) time.Duration { return time.Duration(trip.Load()) }
+		d := newDistantAt(t, 1, 3, far, sites{between: between, disks: []time.Duration{near, near, near}})
+		trip.Store(int64(far))
+		took := d.run(d.callers(1, 1), 100, func(ctx context.Context, c *client.Client, i int) error {
+			return c.Put(ctx, fmt.Sprint("k", i), nil)
+		})
+		if trips := mostly(took.calls); trips > 1.1 {
+			wrong = fmt.Sprintf("a Put takes %.2f round trips", trips)
+		}
+	})
+	return wrong
+}
+
+func TestRoundTripsAfterTheNetworkHasSlowed(t *testing.T) {
+	if wrong := putsAfterTheNetworkHasSlowed(t); wrong != "" {
+		t.Error(wrong)
+	}
 }
 
 func TestRoundTripsAfterARouteHasGrown(t *testing.T) {

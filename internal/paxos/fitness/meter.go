@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/rtt"
 	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -47,8 +46,9 @@ type link struct {
 	// trip has the shortest round trips, which contain no queues, and loss the cost of lost probes.
 	// whole has both with the queues, and also those of busy periods.
 	trip, loss, whole series
-	// unqueued has the same round trips as trip, for the present and not for a judgement.
-	unqueued rtt.Unqueued
+	// latest is the last value of trip that was measured. It is for the present and not for a
+	// judgement: while it is lower than the network allows, clients take their distance for a queue.
+	latest wire.Duration
 }
 
 func (l *link) least() wire.Duration { return l.trip.lasting() + l.loss.lasting() }
@@ -64,7 +64,7 @@ func (l *link) within(delay wire.Duration) bool {
 }
 
 // endPeriod counts an election timeout for each lost probe, about what a loss costs a client.
-func (l *link) endPeriod(now wire.Time, election wire.Duration, busy bool) {
+func (l *link) endPeriod(election wire.Duration, busy bool) {
 	average, loss := wire.Duration(0), election
 	if l.silent++; l.answers > 0 {
 		l.silent, average, loss = 0, l.sum/l.answers, election*l.lost/(l.lost+l.answers)
@@ -73,9 +73,7 @@ func (l *link) endPeriod(now wire.Time, election wire.Duration, busy bool) {
 	if busy { // answers have waited in this member's socket, or have found it full
 		l.shortest, loss = 0, 0
 	}
-	if l.shortest > 0 {
-		l.unqueued.Add(now, l.shortest)
-	}
+	l.latest = cmp.Or(l.shortest, l.latest)
 	l.trip.add(l.shortest)
 	l.loss.add(loss)
 	l.answers, l.lost, l.sum, l.shortest = 0, 0, 0, 0
@@ -167,7 +165,7 @@ func (m *meter) endPeriod(now wire.Time, probes, unreached bool) (r Report, dist
 	}
 	for other := range wire.ReplicaID(m.Members) {
 		if probes && other != m.Self {
-			m.links[other].endPeriod(now, m.Election, busy)
+			m.links[other].endPeriod(m.Election, busy)
 		}
 	}
 	to := m.completing((*link).least)
@@ -185,14 +183,15 @@ func (m *meter) endPeriod(now wire.Time, probes, unreached bool) (r Report, dist
 	return r, parts[Distance]
 }
 
-// Trip returns the shortest recent round trip of a leader to a majority, or 0 if it knows none.
+// Trip returns the shortest round trip of a leader to a majority in the last period in which it was
+// not busy, or 0 if it knows none.
 func (m *meter) Trip() wire.Duration {
 	if m.Members < 2 {
 		return 0
 	}
 	var trips [wire.MaxReplicas]wire.Duration
 	for r := range m.Members {
-		trips[r] = cmp.Or(m.links[r].unqueued.Time(), m.nearest[r])
+		trips[r] = cmp.Or(m.links[r].latest, m.nearest[r])
 	}
 	trips[m.Self] = 0
 	slices.Sort(trips[:m.Members])
