@@ -53,6 +53,8 @@ type sites struct {
 	disks []time.Duration
 	// levels has the shards that stay below the newest feature level.
 	levels map[wire.GroupID]wire.Level
+	// ahead has the shards whose wall clocks are ahead.
+	ahead map[wire.GroupID]time.Duration
 	// transactionTimeout is that of the leaders; 0 is the default.
 	transactionTimeout time.Duration
 }
@@ -121,7 +123,7 @@ func (d *distant) start(addrs [][]wire.Addr, g wire.GroupID, self wire.ReplicaID
 	loop := replica.NewLoop(replica.New(replica.Config{
 		Cluster: 77, Group: g, Self: self, Peers: addrs[g], Groups: addrs, Keys: distantKeys, ProofKey: distantKeys.Replica,
 		DatagramBytes: 1400, Journal: journal, AwaitSync: d.disks != nil,
-	}, engine, disk, replica.UserSpace{}), conn, virtualClock{})
+	}, engine, disk, replica.UserSpace{}), conn, virtualClock{d.ahead[g]})
 	ctx, stop := context.WithCancel(context.Background())
 	d.t.Cleanup(stop)
 	d.wg.Go(func() {
@@ -192,9 +194,11 @@ func (d *distant) run(callers []*client.Client, n int, call func(ctx context.Con
 	return took
 }
 
-type virtualClock struct{}
+type virtualClock struct{ ahead time.Duration }
 
-func (virtualClock) Now() replica.Instant { return replica.Instant{Now: clock(), Wall: int64(clock())} }
+func (c virtualClock) Now() replica.Instant {
+	return replica.Instant{Now: clock(), Wall: int64(clock()) + int64(c.ahead)}
+}
 
 // promptJournal writes to its disk only when it is asked to, and then at once.
 type promptJournal struct {

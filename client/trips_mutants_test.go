@@ -14,6 +14,7 @@ func TestHandOverMutants(t *testing.T) {
 		mutant.Catch(t, name, "the round trips of client", func() string { return handOvers[row].play(t, time.Millisecond) })
 	}
 	mutant.Catch(t, "trip-never-grows", "the round trips of client", func() string { return putsAfterTheNetworkHasSlowed(t) })
+	mutant.Catch(t, "early-time-ignored", "a scenario of client", func() string { return swapsCommits(t) })
 	mutant.Catch(t, "votes-left-to-nobody", "a scenario of client", func() string { return leavesLocks(t) })
 	mutant.Catch(t, "eager-within-a-transaction", "a scenario of client", func() string { return keepsLocksInPauses(t) })
 	for _, name := range []string{"loop-interrupts-caller", "caller-never-eager"} {

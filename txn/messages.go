@@ -285,6 +285,9 @@ type EarlyReply struct {
 	// View is the leader's view, and Incarnations has the incarnations of all members of its group.
 	View         wire.View
 	Incarnations []wire.Incarnation
+	// Time is the latest timestamp that this leader's log can give to the commit or the vote. The
+	// client's next commits come after it. Older leaders send 0.
+	Time Timestamp
 }
 
 // Reason tells why a replica has refused a request. A refusal is not a vote: nothing was logged.

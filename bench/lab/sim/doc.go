@@ -23,7 +23,8 @@
 // Others judge the keys of healthy shards during the outage of one (shard_outage.go).
 //
 // The seed decides whether a run has journals, the model of the kernel programs, large values, a
-// client with many callers, distant zones, or a rise of the feature level.
+// client with many callers, distant zones, or a rise of the feature level. Some runs have good
+// clocks, and check the promises that need them (synchronized.go).
 //
 // Most runs with the model also have clients that repeat their reads, so that these hit
 // (readers.go). Between any two steps of a leader, the program may run, and cache.go compares each

@@ -52,13 +52,18 @@ type expiries struct {
 	sightings []sighting
 	lives     map[string]bool
 	steps     map[wire.GroupID]*steps
+	// livesUntil is the true time before which a value with a time to live must not expire.
+	livesUntil map[string]wire.Time
 	// leaps is the sum of the leaps of all boot-time clocks.
 	leaps wire.Duration
 }
 
 func newExpiries() expiries {
 	type times = map[string]txn.Timestamp
-	return expiries{byValue: times{}, swept: times{}, needed: times{}, lives: map[string]bool{}, steps: map[wire.GroupID]*steps{}}
+	return expiries{
+		byValue: times{}, swept: times{}, needed: times{},
+		lives: map[string]bool{}, livesUntil: map[string]wire.Time{}, steps: map[wire.GroupID]*steps{},
+	}
 }
 
 // expectExpiry records the expiry of a value. commit is 0, unless it was computed from that time.
@@ -166,7 +171,9 @@ func (r *expiringRun) put(ctx context.Context, key string) error {
 		option = client.ExpiresAt(time.Unix(0, int64(expiry)))
 	}
 	value := r.c.Unique()
-	c.expiries.lives[value] = expiry < 0
+	if c.expiries.lives[value] = expiry < 0; expiry < 0 {
+		c.expiries.livesUntil[value] = c.w.now.Add(ttl)
+	}
 	r.writes = append(r.writes, txn.Write{Key: []byte(key), Value: []byte(value), Expiry: expiry})
 	r.tx.Record.Op(check.Write(key, value))
 	return r.tx.Put(ctx, key, []byte(value), option)
@@ -226,6 +233,7 @@ func (c *cluster) checkSweeps(s *hosted) {
 		if _, locked := locks.BlockerAfter(laterSnapshots(locks, key, at), txn.ID{}, write); locked {
 			c.w.fail("%v: %q has expired, and a prepared transaction has read it", s, key)
 		}
+		c.checkLifetime(s, state, key, v.Value)
 		c.expectExpiry(key, v.Value, v.Expires, 0)
 		e.swept[string(key)] = at
 		c.situations[keyExpired]++

@@ -40,6 +40,7 @@ func (m Mode) Run(seed int64, cut Cut) (Report, error) {
 
 func (m Mode) newSimulation(seed int64, cut Cut) *simulation {
 	return newPlanned(seed, m.Swarm, cut, func(p *Plan) {
+		p.drawClocks(seed)
 		p.drawNarrow(seed)
 		p.drawZones(seed)
 		p.drawReaders(seed)

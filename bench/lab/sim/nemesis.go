@@ -142,6 +142,9 @@ func (n *nemesis) lossBurst() func() {
 
 // clockJump changes a host's wall clock.
 func (n *nemesis) clockJump() func() {
+	if n.c.plan.clocks != wrongClocks {
+		return func() {}
+	}
 	h := n.c.anyHost()
 	by := int64(n.c.w.between(-2*wire.Second, 2*wire.Second))
 	h.clock.skew, h.clock.setBack = h.clock.skew+by, max(0, h.clock.setBack-by)

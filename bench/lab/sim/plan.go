@@ -44,6 +44,7 @@ type Plan struct {
 	// geography says which hosts are at a distance from each other, which is a delay one way.
 	geography geography
 	distance  wire.Duration
+	clocks    clockQuality
 	// longHistory says that watches have about as much history as in the product.
 	longHistory bool
 	// Crowd is the number of further callers of the first client. With Stubborn they share requests

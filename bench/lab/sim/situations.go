@@ -56,7 +56,7 @@ func Situations(loss bool) (all []Situation) {
 		savedStart, savedIncomplete, savedAll, savedCheckpoint, savedUnsynced, diskLags, diskLagsMany,
 		savedTorn, savedPinned, savedProposal, journalFull, powerAll, diskCorrupt, diskRemoved,
 		archiveRead, archiveDamaged, archiveRemoved, keysDropped,
-		keyExpired, keyRenewed, keySeenGone, keyUsedLate, stepLogged,
+		keyExpired, keyRenewed, keySeenGone, keyUsedLate, stepLogged, livedItsTime, watchedInTurn,
 		watchCommit, watchCompared, watchSameTime, watchExpired, watchResumed, watchTooOld, watchClock,
 		turnUsed, turnResent, turnHeld, turnDied, heldWrote, clientClosed, lockWaited, lockLost,
 		readOnlyOneRound, readOnlyValidated, readOnlyInSteps, scanOneRound, readByClient, readDeposed,

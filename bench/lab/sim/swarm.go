@@ -73,6 +73,9 @@ func (n *nemesis) stall() func() {
 // leases depend on this clock. They assume a maximum drift between any two clocks, so with leases
 // all clocks leap together.
 func (n *nemesis) leap() func() {
+	if n.c.plan.clocks != wrongClocks {
+		return func() {}
+	}
 	return n.leapBy(n.c.w.between(wire.Millisecond, 2*wire.Second))
 }
 

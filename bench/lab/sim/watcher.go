@@ -46,6 +46,7 @@ const (
 //     Merged additions share one version, and must count up to it one by one;
 //   - the sum of all accounts is right after each commit;
 //   - each commit is whole;
+//   - with close clocks, the commits of a client come in its order;
 //   - each commit whose client knows its stamp has come, unless a snapshot has replaced it;
 //   - the copy equals the store in the end.
 type watcher struct {
@@ -63,12 +64,17 @@ type watcher struct {
 	gaps               [][2]txn.Stamp
 	// sizes has the number of changed keys of the transaction that has written a value.
 	sizes map[check.Value]int
+	// writers has who has written a value. lastSealed is when each client began to send the latest
+	// of its commits that have come.
+	writers    map[check.Value]writer
+	lastSealed map[*process]wire.Time
 }
 
 func (s *simulation) startWatcher() {
 	w := &watcher{
 		caller: s.newProgram(s.plan().Clients + watcherHost), keys: map[string]string{}, changedAt: map[string]txn.Timestamp{},
 		seen: map[txn.Stamp]int{}, acknowledged: map[txn.Stamp]int{}, sizes: map[check.Value]int{},
+		writers: map[check.Value]writer{}, lastSealed: map[*process]wire.Time{},
 	}
 	s.watcher = w
 	w.do(func(ctx context.Context) {
@@ -166,6 +172,7 @@ func (w *watcher) check(commit *client.Commit, stamp txn.Stamp, shards []watch.S
 		w.s.c.situations[watchSameTime]++
 	}
 	w.seen[stamp] = len(commit.Changes)
+	w.checkOrder(commit)
 	for _, c := range commit.Changes {
 		if want, known := w.sizes[workloads.ValueOf(c.Value)]; known && want != len(commit.Changes) && !w.s.memory.void {
 			w.s.w.fail("the watch shows %d of the %d changes of the commit %v", len(commit.Changes), want, stamp)
@@ -239,6 +246,7 @@ func (w *watcher) expectWhole(a *attempt) {
 	for _, op := range a.txn.Ops {
 		if w != nil && op.Kind == check.KindWrite && tokenOf(op.Value) != "" {
 			w.sizes[op.Value] = a.changes()
+			w.writers[op.Value] = writer{a, w.s.c.situations[earlyMerged]}
 		}
 	}
 }

@@ -37,6 +37,8 @@ type unapplied struct {
 	removed int    // the length of the part of list that is applied
 	applied uint64 // the number of the first command behind it
 	logged  uint64 // commands before this number are in the log
+	// wall is the latest time of an entry with these commands.
+	wall txn.Timestamp
 	// busyUntil is when clients may send proposals again.
 	busyUntil wire.Time
 }
@@ -124,6 +126,7 @@ func (l *Leader) Logged(n uint64, terms Terms) {
 	u.logged = min(u.logged+n, u.proposed())
 	for i := first; i < u.logged; i++ {
 		r := u.at(i)
+		u.wall = max(u.wall, l.wall())
 		if l.ready.Write = l.ready.Write || r.order.Urgent; r.early {
 			l.replyEarly(r, i, terms)
 		} else if r.kind == wire.KindCommit {
@@ -151,7 +154,17 @@ func (l *Leader) replyEarly(r *request, number uint64, terms Terms) {
 	}
 	l.reply(r.senders[0].Caller, wire.KindEarly, txn.EarlyReplyBody.Append(nil, &txn.EarlyReply{
 		ID: r.id(), Hash: r.earlyHash, Status: status, Key: key, View: terms.View, Incarnations: terms.Incarnations,
+		Time: l.latestTime(number),
 	}))
+}
+
+// latestTime bounds the timestamp of an unapplied command.
+func (l *Leader) latestTime(number uint64) txn.Timestamp {
+	u, clock := &l.unapplied, l.state.Clock()
+	for i := u.applied; i <= number; i++ {
+		clock = l.state.LatestClock(clock, u.wall, u.at(i).command)
+	}
+	return clock
 }
 
 // obstacle returns nil if a transaction may get an early reply, and otherwise the counter for the

@@ -34,3 +34,24 @@ func (s *State) checkReach() {
 		t.Ahead, t.AheadSince = s.clock, t.Wall-t.Shift
 	}
 }
+
+// LatestClock returns the latest that a clock can be after a command whose entry has at most the
+// time wall. It covers the commands that may precede an early reply, and ignores what clients claim
+// beyond their reach.
+func (r *Reader) LatestClock(clock, wall txn.Timestamp, command Command) txn.Timestamp {
+	var claimed, moved txn.Timestamp
+	switch c := command.(type) {
+	case *Submit:
+		claimed = c.Message.After
+	case *Prepare:
+		claimed = c.Message.After
+	case *Commit:
+		claimed = c.Message.Time
+	case *load:
+		moved = c.message.Time
+	}
+	if claimed > r.Reach(wall) {
+		claimed = 0
+	}
+	return max(clock+1, wall, claimed+1, moved+1)
+}

@@ -1,0 +1,99 @@
+package sim
+
+import (
+	"math/rand"
+
+	"github.com/anodekv/anode/bench/check"
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/bench/workloads"
+	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/twopc/participant"
+)
+
+// Most runs have clocks that are far apart and jump. Two promises hold only with better ones.
+
+// clockQuality says how well the clocks of a run agree.
+type clockQuality int
+
+const (
+	wrongClocks clockQuality = iota
+	// closeClocks differ by up to 50 ms, and never jump.
+	closeClocks
+	// equalClocks all show the true time.
+	equalClocks
+)
+
+// Situations of runs with good clocks.
+const (
+	livedItsTime  = "time to live compared with the true time"
+	watchedInTurn = "order of a client's commits compared after the fast path"
+)
+
+// drawClocks gives a sixth of the runs close clocks, and a sixth equal ones.
+func (p *Plan) drawClocks(seed int64) {
+	if q := clockQuality(rand.New(rand.NewSource(seed ^ 0x636c6f636b)).Intn(6)); q <= equalClocks {
+		p.clocks = q
+	}
+}
+
+// improve corrects a clock as far as the quality demands.
+func (q clockQuality) improve(c clock) clock {
+	switch q {
+	case closeClocks:
+		c.skew /= 20
+	case equalClocks:
+		c.skew, c.rate = 0, 1
+	}
+	return c
+}
+
+// clocksAre reports whether the clocks have had at least some quality so far.
+func (c *cluster) clocksAre(q clockQuality) bool { return c.plan.clocks >= q && c.expiries.leaps == 0 }
+
+// checkLifetime fails the run if a value has just expired before its time to live has passed since
+// the call that wrote it. After a loss of data, the time of a commit can be lost, too.
+func (c *cluster) checkLifetime(s *hosted, state *participant.Reader, key, value []byte) {
+	until, ok := c.expiries.livesUntil[string(value)]
+	if !ok || !c.clocksAre(equalClocks) || c.hasLostData(state) {
+		return
+	}
+	c.situations[livedItsTime]++
+	if c.w.now < until {
+		c.w.fail("%v: %q has expired %d µs before its time to live has passed", s, key, until.Sub(c.w.now)/wire.Microsecond)
+	}
+}
+
+// hasLostData reports whether a shard has, or may have got its keys from one that has.
+func (c *cluster) hasLostData(state *participant.Reader) bool {
+	return state.Generation() > 0 || c.plan.Moves && c.situations[sawLoss] > 0
+}
+
+// writer is the attempt that has written a value.
+type writer struct {
+	*attempt
+	// merges is how many proposals new leaders had merged before it was sent.
+	merges int
+}
+
+// checkOrder fails the run if a commit comes after one that its client has begun later. That can
+// happen if a new leader has merged the proposal of the first one.
+func (w *watcher) checkOrder(commit *client.Commit) {
+	c := w.s.c
+	for _, change := range commit.Changes {
+		x, known := w.writers[workloads.ValueOf(change.Value)]
+		if !known || x.of.process == nil || !c.clocksAre(closeClocks) || w.s.memory.void {
+			continue
+		}
+		p := x.of.process
+		if x.txn.Outcome == check.Committed && x.merges == c.situations[earlyMerged] {
+			if c.plan.Early {
+				c.situations[watchedInTurn]++
+			}
+			if sealed := w.lastSealed[p]; int64(sealed) > x.txn.End {
+				w.s.w.fail("the watch shows a commit of client %d that ended at %d after one that began at %d", x.txn.Client, x.txn.End, sealed)
+			}
+		}
+		w.lastSealed[p] = max(w.lastSealed[p], x.sealedAt)
+		return
+	}
+}
