@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"math"
 	"time"
 
@@ -86,15 +85,17 @@ func (c *Client) timeOfDay(ctx context.Context, clock *conn.ShardClock, op, key 
 	if t, ok := clock.At(c.conn.Now(), times.ClockValidity); ok {
 		return t, nil
 	}
-	clock, err := c.askTime(ctx, op, key)
-	if err != nil {
-		return 0, err
+	// An answer has no time if its sender has stopped leading just before it left.
+	for {
+		clock, err := c.askTime(ctx, op, key)
+		if err != nil {
+			return 0, err
+		}
+		// On a busy machine, this goroutine may run long after the answer has arrived.
+		if t, ok := clock.At(c.conn.Now(), math.MaxInt64); ok {
+			return t, nil
+		}
 	}
-	// On a busy machine, this goroutine may run long after the answer has arrived.
-	if t, ok := clock.At(c.conn.Now(), math.MaxInt64); ok {
-		return t, nil
-	}
-	return 0, newError(op, "", ErrInternal, errors.New("the servers did not report their time"))
 }
 
 // setReadTime sets the time that a transaction with the option [Staleness] shows.

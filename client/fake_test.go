@@ -70,6 +70,8 @@ type fakeGroup struct {
 	confirmed int
 	// ahead is how far the group's wall clocks are ahead.
 	ahead time.Duration
+	// timeless is how many of the next answers lack the time.
+	timeless int
 }
 
 const fakeReplicas = 3
@@ -237,6 +239,9 @@ func (f *fake) reply(g *fakeGroup, self wire.ReplicaID, out *transport.Outbox, r
 		return
 	}
 	frame := wire.Frame{Header: wire.Header{Kind: r.Kind, Cluster: wire.ClusterID(f.topology.Cluster), Group: g.id, Sender: self, Op: wire.Op(g.wall())}, Body: r.Body}
+	if g.timeless > 0 {
+		g.timeless, frame.Op = g.timeless-1, 0
+	}
 	if err := out.Put(r.To, &frame, wire.NewKey(testKey).Derive("frames", theFounding)); err != nil {
 		f.t.Error(err)
 	}
