@@ -322,8 +322,7 @@ func TestLimitsAreToldByName(t *testing.T) {
 	}
 }
 
-// A shard answers a limited number of keys at once. Transactions and snapshots send several
-// requests. GetMulti cannot, because its values must show one moment.
+// A shard answers a limited number of keys at once. So all calls send several requests.
 func TestReadsOfManyKeys(t *testing.T) {
 	f := newFake(t, 2)
 	db, ctx := f.open(), within(t, patience)
@@ -347,11 +346,7 @@ func TestReadsOfManyKeys(t *testing.T) {
 		return err
 	}))
 	look(db.SnapshotAt(time.Now()).GetAll(ctx, keys...))
-	_, err := db.GetMulti(ctx, keys...)
-	wantLimit(t, err, txn.LimitError{What: "a read of one shard", Unit: "keys", Size: len(keys), Limit: txn.MaxReadKeys})
-	if e := asError(t, err); e.Shard != 1 {
-		t.Errorf("%v names shard %d", err, e.Shard)
-	}
+	look(db.GetMulti(ctx, keys...))
 }
 
 func wantLimit(t *testing.T, err error, want txn.LimitError) {

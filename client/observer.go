@@ -24,7 +24,7 @@ type Op struct {
 	// Name says what it does:
 	//
 	//	get, put, delete, cas       read or write keys
-	//	update, view                the functions of the same name
+	//	update, view                the functions of the same name; view also GetMulti of several keys
 	//	scan, count, snapshot       the functions of the same name
 	//	outcome, now                the functions of the same name
 	//	commit                      a transaction ends

@@ -74,7 +74,7 @@ func TestObserverSeesEveryOperation(t *testing.T) {
 	}{
 		{"put", func() error { return db.Put(ctx, a, nil) }, []string{"put"}},
 		{"get", func() error { _, err := db.Get(ctx, a); return err }, []string{"get"}},
-		{"get many", func() error { _, err := db.GetMulti(ctx, a, b); return err }, []string{"get"}},
+		{"get many", func() error { _, err := db.GetMulti(ctx, a, b); return err }, []string{"view", "view/get"}},
 		{"delete", func() error { return db.Delete(ctx, a) }, []string{"delete"}},
 		{"cas", func() error { _, err := db.CompareAndSwap(ctx, a, nil, []byte("1")); return err },
 			[]string{"cas"}},

@@ -35,41 +35,26 @@ func withValue[T any](ctx context.Context, c *Client, op string, readOnly bool, 
 // GetMulti returns the values of several keys, in the same order. It asks all shards at once. The
 // value of a key that does not exist is nil.
 //
-// Each value is what [Client.Get] would return. The keys of one shard are read atomically, but keys
-// of different shards are not. If that matters, use [Client.View] and [Txn.GetAll], which may take
-// a second round trip. One call can read up to 1024 keys of each shard. If there are more, it fails
-// with [ErrTooLarge], unless keys have moved between shards: then it reads them in a transaction.
+// All values are those of one instant during the call, so they show each transaction whole or not
+// at all. For several keys, it is a [Client.View] with one [Txn.GetAll], and costs the same.
 func (c *Client) GetMulti(ctx context.Context, keys ...string) ([][]byte, error) {
 	for _, key := range keys {
 		if err := c.checkKey("get", key); err != nil {
 			return nil, err
 		}
 	}
-	if len(keys) == 0 {
+	switch len(keys) {
+	case 0:
 		return nil, nil
+	case 1:
+		k, err := c.read(ctx, "get", conn.ReadOptions{Linearizable: true}, keys...)
+		if err != nil {
+			return nil, err
+		}
+		defer c.conn.Release(k)
+		return [][]byte{valueOrNil(k.Done.Values[0].Value, k.Done.Values[0].Found)}, nil
 	}
-	values, err := c.getMulti(ctx, keys)
-	// The values may not fit into one answer. So many keys may have worked with more shards.
-	if hasKind(err, ErrTooLarge) && (c.checkRead(keys) == nil || c.conn.Layout().ChangedSince(1)) {
-		return ViewValue(ctx, c, func(ctx context.Context, tx *Txn) ([][]byte, error) { return tx.GetAll(ctx, keys...) })
-	}
-	return values, err
-}
-
-func (c *Client) getMulti(ctx context.Context, keys []string) ([][]byte, error) {
-	if err := c.checkRead(keys); err != nil {
-		return nil, err
-	}
-	k, err := c.read(ctx, "get", conn.ReadOptions{Linearizable: true}, keys...)
-	if err != nil {
-		return nil, err
-	}
-	defer c.conn.Release(k)
-	values := make([][]byte, len(keys))
-	for i, v := range k.Done.Values {
-		values[i] = valueOrNil(v.Value, v.Found)
-	}
-	return values, nil
+	return ViewValue(ctx, c, func(ctx context.Context, tx *Txn) ([][]byte, error) { return tx.GetAll(ctx, keys...) })
 }
 
 // valueOrNil returns a value as the API does for several keys: nil for a key that does not exist,

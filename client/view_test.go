@@ -3,12 +3,17 @@ package client_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // requests counts the requests that a group receives from now on, by kind. On a busy machine the
@@ -141,4 +146,36 @@ func TestAnUpdateIsValidated(t *testing.T) {
 	if err != nil || runs != 2 {
 		t.Errorf("ran %d times, %v", runs, err)
 	}
+}
+
+func TestGetMultiShowsWholeTransactions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistant(t, 2, 3, time.Millisecond)
+		socket := d.listenAsClient()
+		reader, writer, ctx := d.openOn(socket), d.open(), within(t, patience)
+		a, b := d.keyAt(0, "a"), d.keyAt(1, "b")
+		// Shard 1 loses requests of the reader, so it answers later than shard 0.
+		_, port, _ := d.topology.Endpoint(topology.ReplicaRef{Group: 1})
+		var reads atomic.Int64
+		d.loses.Store(new(func(from, to wire.Addr) bool {
+			return from == socket.Local() && to.Port() == port && reads.Add(1)%4 < 2
+		}))
+		writing, stop := context.WithCancel(ctx)
+		var wg sync.WaitGroup
+		wg.Go(func() {
+			for i := 0; writing.Err() == nil; i++ {
+				_ = writer.Update(writing, func(ctx context.Context, tx *client.Txn) error {
+					return errors.Join(tx.Put(ctx, a, fmt.Append(nil, i)), tx.Put(ctx, b, fmt.Append(nil, i)))
+				})
+			}
+		})
+		for range 20 {
+			if values, err := reader.GetMulti(ctx, a, b); err != nil || string(values[0]) != string(values[1]) {
+				t.Errorf("%q, %v", values, err)
+				break
+			}
+		}
+		stop()
+		wg.Wait()
+	})
 }

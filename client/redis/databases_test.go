@@ -59,3 +59,14 @@ func rightsInDatabases(_ *usersServer, root, ann *testClient) {
 		"RANDOMKEY", "r/1", "FLUSHDB", noRun+"...",
 		"RPUSH w/l 1", "1", "SORT w/l GET x/*", noRead+"x/1' key", "MOVE w/l 6", "1", "SELECT 6", "OK", "LLEN w/l", "1")
 }
+
+// Names that begin with byte 0 are stored apart from the other keys of database 0.
+func TestDBSizeCountsAtOneInstant(t *testing.T) {
+	s := start(t, Config{})
+	c, other := s.dial(), s.another().dial()
+	c.do("SET \x00k 1", "OK")
+	resume := s.pause("page", c, "DBSIZE")
+	other.do("RENAME \x00k k", "OK")
+	resume()
+	c.expect("1")
+}

@@ -60,7 +60,7 @@ Exit codes:
 
 // getKeys reads keys at one point in time.
 func getKeys(ctx context.Context, db *client.Client, stale time.Duration, keys []string) ([][]byte, error) {
-	if len(keys) == 1 && stale == 0 {
+	if stale == 0 {
 		return db.GetMulti(ctx, keys...)
 	}
 	return client.ViewValue(ctx, db, func(ctx context.Context, tx *client.Txn) ([][]byte, error) {

@@ -58,6 +58,8 @@ type Cluster interface {
 	// CountBytes is Count with the size of the keys and their values, which is -1 if a leader is
 	// too old to tell it.
 	CountBytes(ctx context.Context, prefix string) (keys, bytes int64, err error)
+	// CountFrom is Count for all keys from start on.
+	CountFrom(ctx context.Context, start string) (int64, error)
 }
 
 // Simulated is the client.Config.Conn of a simulated process.

@@ -137,19 +137,12 @@ func (v *survey) estimate(whole bool) KeyCount {
 	return count
 }
 
-func (s *Store) countDatabase(ctx context.Context, db encoding.DB) (sum int64, err error) {
-	prefixes := []string{encoding.Escaped, ""}
-	if db != 0 {
-		prefixes = []string{encoding.Prefix(db)}
+// countDatabase counts the keys of a database at one instant.
+func (s *Store) countDatabase(ctx context.Context, db encoding.DB) (int64, error) {
+	if db == 0 {
+		return link.Client(s.db).CountFrom(ctx, encoding.Escaped)
 	}
-	for _, prefix := range prefixes {
-		n, err := s.db.Count(ctx, prefix)
-		if err != nil {
-			return 0, err
-		}
-		sum += n
-	}
-	return sum, nil
+	return s.db.Count(ctx, encoding.Prefix(db))
 }
 
 // countLookups counts the keys that a command has found and missed, if it only reads, and if they
