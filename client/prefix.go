@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/anodekv/anode/txn"
@@ -13,14 +14,18 @@ import (
 const (
 	deleteBatchKeys     = 1000
 	deleteBatchKeyBytes = txn.BasicTransactionKeyBytes / 2
+	// deleteFewKeys is for a transaction that reads its keys. It then fits the reserve for deletes.
+	deleteFewKeys = 32
+	// deleteScanAttempts is enough for a transaction that scans its keys to get a turn.
+	deleteScanAttempts = 4
 )
 
 // deleteListed is how many keys it holds in memory.
 const deleteListed = 4 * deleteBatchKeys
 
-// DeletePrefix deletes the keys that begin with a prefix, and returns how many it has found and
-// deleted. The prefix must not be empty. If it contains a whole hash tag, only that shard is
-// needed. The call finishes even while other clients add keys.
+// DeletePrefix deletes the keys that begin with a prefix, and returns how many it has deleted. A
+// key that another call deletes first does not count. The prefix must not be empty. If it contains
+// a whole hash tag, only that shard is needed. The call finishes even while other clients add keys.
 //
 // It is not atomic. It deletes up to 1,000 keys at a time, in ascending order, so readers can see a
 // part of the keys gone, and a key that is written meanwhile may stay. After an error, the number
@@ -117,22 +122,70 @@ func (d *deletion) list(ctx context.Context, of ScanOptions) (keys []string, _ e
 	return keys, nil
 }
 
-// deleteSome deletes the first keys in one transaction.
-func (d *deletion) deleteSome(ctx context.Context, keys []string) (rest []string, _ error) {
+// deleteSome deletes the first keys in one transaction. That checks which of them still exist.
+func (d *deletion) deleteSome(ctx context.Context, keys []string) (rest []string, err error) {
 	n := 0
 	for bytes := 0; n < min(len(keys), deleteBatchKeys) && bytes <= deleteBatchKeyBytes; n++ {
 		bytes += len(keys[n])
 	}
 	ctx, cancel := d.step(ctx)
 	defer cancel()
-	err := d.c.Update(ctx, func(ctx context.Context, tx *Txn) error {
-		for _, key := range keys[:n] {
+	var done batch
+	if n > deleteFewKeys {
+		done, err = UpdateValue(ctx, d.c, func(ctx context.Context, tx *Txn) (batch, error) {
+			return d.deleteScanned(ctx, tx, keys[:n])
+		}, Attempts(deleteScanAttempts))
+	}
+	// To validate a scan takes old versions, which a full shard may lack.
+	if n <= deleteFewKeys || isConflict(err) || errors.Is(err, ErrTooOld) {
+		done, err = UpdateValue(ctx, d.c, func(ctx context.Context, tx *Txn) (batch, error) {
+			return deleteRead(ctx, tx, keys[:min(n, deleteFewKeys)])
+		})
+	}
+	if err == nil {
+		d.progress(done.deleted)
+	}
+	return keys[done.passed:], err
+}
+
+// batch says how many listed keys a transaction has passed, and how many of them it has deleted.
+type batch struct{ passed, deleted int }
+
+// deleteScanned deletes those of some sorted keys that a scan finds, so it fetches no values. It
+// stops early if many new keys lie between them.
+func (d *deletion) deleteScanned(ctx context.Context, tx *Txn, keys []string) (done batch, _ error) {
+	of := ScanOptions{Prefix: d.prefix, Start: keys[0], End: keys[len(keys)-1] + "\x00", Limit: 2 * len(keys), KeysOnly: true}
+	var found []string
+	for pair, err := range tx.Scan(ctx, of) {
+		if err != nil {
+			return done, err
+		}
+		found = append(found, pair.Key)
+	}
+	for _, key := range keys {
+		if len(found) == of.Limit && key > found[len(found)-1] {
+			break
+		}
+		done.passed++
+		if _, exists := slices.BinarySearch(found, key); exists {
+			done.deleted++
 			_ = tx.Delete(ctx, key) // the commit fails with its error
 		}
-		return nil
-	})
-	if err == nil {
-		d.progress(n)
 	}
-	return keys[n:], err
+	return done, nil
+}
+
+// deleteRead deletes those of some keys that a read finds.
+func deleteRead(ctx context.Context, tx *Txn, keys []string) (batch, error) {
+	values, err := tx.GetAll(ctx, keys...)
+	done := batch{passed: len(keys)}
+	for i, value := range values {
+		if value == nil {
+			tx.find(keys[i]).read = false // nothing depends on its absence, whose validation takes old versions
+		} else {
+			done.deleted++
+			_ = tx.Delete(ctx, keys[i]) // the commit fails with its error
+		}
+	}
+	return done, err
 }

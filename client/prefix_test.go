@@ -3,7 +3,11 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/client/link"
@@ -123,4 +127,70 @@ func TestKeysAndBytesWithoutValues(t *testing.T) {
 	if keys, bytes, err := link.Client(db).CountBytes(ctx, "k"); keys != 9 || bytes != 9*40_002 {
 		t.Errorf("%d keys have %d bytes: %v", keys, bytes, err)
 	}
+}
+
+// Both calls have listed all keys before one of them deletes any.
+func TestConcurrentDeletesCountEachKeyOnce(t *testing.T) {
+	for _, keys := range []int64{10, 1500} {
+		synctest.Test(t, func(t *testing.T) {
+			d := newDistant(t, 2, 3, time.Millisecond)
+			callers, ctx := d.callers(2, 1), within(t, patience)
+			tx := callers[0].Begin()
+			for i := range keys {
+				must(t, tx.Put(ctx, fmt.Sprint("junk/", i), nil))
+			}
+			must(t, tx.Commit(ctx))
+			var total atomic.Int64
+			var wg sync.WaitGroup
+			for _, db := range callers {
+				wg.Go(func() {
+					n, err := db.DeletePrefix(ctx, "junk/")
+					if total.Add(n); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			if wg.Wait(); total.Load() != keys {
+				t.Errorf("%d keys are counted as %d", keys, total.Load())
+			}
+			wantCount(t, callers[0], "junk/", 0)
+		})
+	}
+}
+
+// After the listing, many new keys come between the keys of the second transaction, and a writer
+// keeps changing one of these.
+func TestDeletePrefixEndsBesideWriters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const old, added = 1100, 500
+		d := newDistant(t, 2, 3, time.Millisecond)
+		db, other, ctx := d.open(), d.open(), within(t, patience)
+		fill := func(format string, n int) {
+			tx := db.Begin()
+			for i := range n {
+				must(t, tx.Put(ctx, fmt.Sprintf(format, i), nil))
+			}
+			must(t, tx.Commit(ctx))
+		}
+		fill("k/%04d", old)
+		writing, stop := context.WithCancel(ctx)
+		var wg sync.WaitGroup
+		wg.Go(func() {
+			for writing.Err() == nil {
+				_, _ = other.CompareAndSwap(writing, "k/1050", []byte{}, []byte{})
+			}
+		})
+		total := 0
+		must(t, link.Client(db).DeleteInSteps(ctx, "k/", 0, func(keys int) {
+			if total == 0 {
+				fill("k/1010/%d", added)
+			}
+			total += keys
+		}))
+		stop()
+		if wg.Wait(); total != old {
+			t.Errorf("%d keys are deleted", total)
+		}
+		wantCount(t, db, "k/", added)
+	})
 }
