@@ -51,6 +51,8 @@ type entry struct {
 	written bool
 	write   txn.Write // without its key
 	order   int       // of the write, see writeOrder
+	// combines means that the write was made of several additions or appends.
+	combines bool
 	// needsVersion means that the transaction relies on more than the value that it has read.
 	needsVersion bool
 	// tentative means that the value was only announced. The commit compares it, see canCompare.
@@ -294,7 +296,7 @@ func (b *buffer) split() (first, second buffer) {
 // fork returns an independent copy. It is never valid: that was true of the moment of the read.
 func (b *buffer) fork() buffer {
 	f := buffer{readTime: b.readTime, entries: slices.Clone(b.entries), index: maps.Clone(b.index), fetched: b.fetched, doubt: b.doubt}
-	f.order = writeOrder{b.order.last, slices.Clone(b.order.earlier)}
+	f.order = writeOrder{b.order.last, slices.Clone(b.order.combined)}
 	for i := range f.entries {
 		f.entries[i].needsVersion = true
 	}

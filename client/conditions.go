@@ -12,56 +12,125 @@ import (
 )
 
 // Of several operations that fail, the error names the first in the program's order. A commit ends
-// at the first no of any shard, and a shard evaluates keys in the order of their first use. So
-// after a no, the client reads the keys of the earlier operations, and evaluates them itself.
+// at the first no of any shard, and a shard evaluates keys in the order of their first use. An
+// operation can also fail before the commit, when the program reads its key or writes it again. In
+// each case the client reads the keys of the earlier operations, and evaluates them itself.
 
-// condition is an operation that can fail at the commit. Its write includes the earlier ones of its
-// key.
+// condition is an operation whose success depends on what its key holds before the transaction.
 type condition struct {
 	key   string
 	order int
 	write txn.Write
 }
 
-// writeOrder numbers the writes of a transaction.
+// writeOrder numbers the operations of a transaction.
 type writeOrder struct {
 	last int
-	// earlier has additions that were combined with a later one whose bounds come after the write
-	// of another key.
-	earlier []condition
+	// combined has the single operations of the entries whose writes combine several.
+	combined []condition
 }
 
-// place gives an entry its place, before it gets the write next.
-func (o *writeOrder) place(e *entry, next *txn.Write) {
-	if e.written {
-		if e.order == o.last || !e.write.Adds() || next.Op != txn.OpAddWithin {
-			return
-		}
-		o.earlier = append(o.earlier, condition{e.key, e.order, e.write})
-	}
+// place gives the first write of an entry its place.
+func (o *writeOrder) place(e *entry) {
 	o.last++
 	e.order = o.last
 }
 
+// combine records an addition or append before it becomes a part of an entry's write.
+func (o *writeOrder) combine(e *entry, next *txn.Write) {
+	if !e.combines {
+		e.combines, o.combined = true, append(o.combined, condition{e.key, e.order, e.write})
+	}
+	o.place(e)
+	o.combined = append(o.combined, condition{e.key, e.order, *next})
+}
+
 // conditions returns the operations up to a place, in the program's order.
 func (b *buffer) conditions(upTo int) []condition {
-	all := slices.Clone(b.order.earlier)
+	all := slices.Clone(b.order.combined)
 	for i := range b.entries {
-		if e := &b.entries[i]; e.written && e.write.Op != txn.OpSet {
+		if e := &b.entries[i]; e.written && !e.combines {
 			all = append(all, condition{e.key, e.order, e.write})
 		}
 	}
-	all = slices.DeleteFunc(all, func(c condition) bool { return c.order > upTo })
+	all = slices.DeleteFunc(all, func(c condition) bool { return c.order > upTo || b.find(c.key).write.Op == txn.OpSet })
 	slices.SortFunc(all, func(a, b condition) int { return cmp.Compare(a.order, b.order) })
 	return all
 }
 
-// check returns the error of the operation at a key with a value, or nil.
-func (c *condition) check(value []byte, found bool) *Error {
-	if _, why := c.write.Evaluate(value, found, 0); why != 0 {
-		return withBounds(operationError("commit", c.key, why), c.write)
+// keysOf returns the keys of some operations, each once.
+func keysOf(all []condition) []string {
+	keys := make([]string, len(all))
+	for i, c := range all {
+		keys[i] = c.key
+	}
+	return distinct(keys)
+}
+
+// firstToFail executes operations on the values of their keys, of which nil is none. It returns the
+// error of the first that fails, or nil.
+func firstToFail(all []condition, keys []string, values [][]byte) *Error {
+	holds := make(map[string][]byte, len(keys))
+	for i, key := range keys {
+		holds[key] = values[i]
+	}
+	for _, c := range all {
+		set, why := c.write.Evaluate(holds[c.key], holds[c.key] != nil, 0)
+		if why != 0 {
+			return withBounds(operationError("commit", c.key, why), c.write)
+		}
+		holds[c.key] = valueOrNil(set.Value, !set.Delete)
 	}
 	return nil
+}
+
+// checkConditions evaluates the operations up to a place. What it reads for that belongs to the
+// transaction, and is validated. It returns the error of the first that fails, or that of a read.
+func (t *Txn) checkConditions(ctx context.Context, upTo int) (first *Error, _ error) {
+	all := t.conditions(upTo)
+	keys := keysOf(all)
+	if unread := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return t.find(key).read }); len(unread) > 0 {
+		if err := t.read(ctx, "get", unread); err != nil {
+			return nil, err
+		}
+	}
+	values := make([][]byte, len(keys))
+	for i, key := range keys {
+		values[i] = valueOrNil(t.find(key).value, t.find(key).found)
+	}
+	return firstToFail(all, keys, values), nil
+}
+
+// failBeforeCommit takes the error of an operation that has failed in the client. It returns the
+// error of the first operation that fails, of those up to a place and this one.
+func (t *Txn) failBeforeCommit(ctx context.Context, upTo int, failed *Error) error {
+	switch {
+	case t.bulk.meter != nil: // the Redis server has an error for each command
+		return failed
+	case t.hasFailedOperation():
+		return t.writeFailed
+	}
+	first, err := t.checkConditions(ctx, upTo)
+	switch {
+	case err != nil:
+		return unevaluated(err, failed)
+	case first == nil:
+		return failed
+	case first.Key == failed.Key:
+		first.Op = failed.Op
+	}
+	return first
+}
+
+// failRead is failBeforeCommit for the read of a key whose own operations fail.
+func (t *Txn) failRead(ctx context.Context, op, key string, why txn.Failure) error {
+	return t.failBeforeCommit(ctx, t.find(key).order, t.explainBounds(operationError(op, key, why)))
+}
+
+// hasFailedOperation reports whether a write has failed for the value of a key.
+func (t *Txn) hasFailedOperation() bool {
+	e, ok := asError(t.writeFailed)
+	return ok && t.bulk.meter == nil && t.find(e.Key) != nil && hasKind(e, ErrConditionFailed, ErrNotNumber, ErrTooLarge)
 }
 
 // firstFailure takes the result of a commit. If an operation has failed, it returns the error of
@@ -77,33 +146,36 @@ func (t *Txn) firstFailure(ctx context.Context, err error) (again bool, _ error)
 		return false, err
 	}
 	t.contention.turn.end() // a shard that is down must not delay the writers at the others
-	keys := make([]string, len(all))
-	for i, c := range all {
-		keys[i] = c.key
-	}
+	keys := keysOf(all)
 	// The key of the no is among them. Otherwise there may be no moment at which its operation was
 	// the first to fail.
 	values, failed := readTogether(ctx, t.c, keys)
 	if failed != nil {
 		return false, unevaluated(failed, err)
 	}
-	for i, c := range all {
-		if first := c.check(values[i], values[i] != nil); first != nil {
-			first.Txn, first.Shard = no.Txn, int64(t.c.ShardOf(c.key))
-			return false, first
-		}
+	if first := firstToFail(all, keys, values); first != nil {
+		first.Txn, first.Shard = no.Txn, int64(t.c.ShardOf(first.Key))
+		return false, first
 	}
 	return !hasKind(err, ErrTooLarge), err // the sum of all values has a limit, too
 }
 
-// passedBefore reports whether the shard that has said no had evaluated all earlier conditions.
+// passedBefore reports whether the shard that has said no had evaluated all earlier conditions of
+// other keys, and has given the right reason.
 func (t *Txn) passedBefore(no *Error, upToNo []condition) bool {
+	for n := len(upToNo); n > 0 && upToNo[n-1].key == no.Key; n-- {
+		// In a write with bounds, an overflow looks like a sum beyond them.
+		if w := &upToNo[n-1].write; w.Op == txn.OpAdd && string(w.Value) != "0" && hasKind(no, ErrConditionFailed) {
+			return false
+		}
+		upToNo = upToNo[:n-1]
+	}
 	passed := map[string]bool{}
 	for i := 0; t.entries[i].key != no.Key; i++ {
 		key := t.entries[i].key
 		passed[key] = int64(t.c.ShardOf(key)) == no.Shard
 	}
-	return len(upToNo) == 0 || !slices.ContainsFunc(upToNo[:len(upToNo)-1], func(c condition) bool { return !passed[c.key] })
+	return !slices.ContainsFunc(upToNo, func(c condition) bool { return !passed[c.key] })
 }
 
 // readTogether returns the values that keys had at one moment. It locks none, as the further runs

@@ -79,6 +79,7 @@ func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts 
 		defer tx.releaseVersions()
 		tx.stamp = o.stamp
 		_ = tx.write(ctx, op, key, w) // the first write of a key cannot fail
+		tx.done = true
 		err := tx.commit(ctx)
 		if hasKind(err, ErrConditionFailed) {
 			return false, nil
@@ -113,8 +114,9 @@ func (t *Txn) Append(ctx context.Context, key string, suffix []byte) error {
 
 // PutIfAbsent sets the value of a key at the commit. If the key exists then, the commit fails with
 // [ErrConditionFailed], and the whole transaction has no effect. If several operations of a
-// transaction fail at the commit, [Error.Key] names the first in the order of the calls, with any
-// number of shards.
+// transaction fail, [Error.Key] names the first in the order of the calls, with any number of
+// shards. That also holds if the failure shows before the commit, because a later call reads or
+// writes the key of an operation.
 func (t *Txn) PutIfAbsent(ctx context.Context, key string, value []byte, opts ...PutOption) error {
 	return t.operate(ctx, "put", key, txn.Write{Op: txn.OpIfAbsent, Value: value}, opts...)
 }
@@ -156,29 +158,29 @@ func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {
 	if err := t.bulk.chargeWrite(e, &w); err != nil {
 		return t.failWrite(err)
 	}
-	t.order.place(e, &w)
 	if !e.written {
+		t.order.place(e)
 		e.written, e.write = true, w
 		return nil
 	}
 	both, why, ok := e.write.Then(&w)
-	failed := w
 	if !ok {
 		if err := t.fetch(ctx, "get", key); err != nil {
 			return err
 		}
 		e = t.find(key)
 		e.needsVersion = true // the result keeps the expiry
-		var now []byte
-		var exists bool
-		if now, exists, why = e.now(); why == 0 {
-			both, why = w.Evaluate(now, exists, e.expiry())
-		} else {
-			failed = e.write
+		now, exists, earlier := e.now()
+		if earlier != 0 {
+			return t.failWrite(t.failRead(ctx, op, key, earlier))
 		}
+		both, why = w.Evaluate(now, exists, e.expiry())
 	}
 	if why != 0 {
-		return t.failWrite(withBounds(operationError(op, key, why), failed))
+		return t.failWrite(t.failBeforeCommit(ctx, t.order.last, withBounds(operationError(op, key, why), w)))
+	}
+	if both.Relative() {
+		t.order.combine(e, &w)
 	}
 	e.write = both
 	return nil
@@ -233,9 +235,16 @@ func (t *Txn) send(ctx context.Context, writes bool) error {
 
 func (t *Txn) sender() sender { return sender{c: t.c, stamp: t.stamp, large: t.bulk.meter != nil} }
 
-// Sum returns the number that [Txn.Add] has made of a key. It is known after the commit. Before, or
-// if the transaction has not written a number there, Sum returns 0.
+// Sum returns the number that [Txn.Add] has made of a key. Only the commit determines it, so call
+// Sum after [Txn.Commit] or [Client.Update] has succeeded. A call before the commit makes the
+// transaction fail with [ErrInvalid]. To use the sum within the transaction, call [Txn.Get].
+//
+// If the commit has returned an error, or the transaction has written no number there, Sum returns
+// 0.
 func (t *Txn) Sum(key string) int64 {
+	if !t.done {
+		_ = t.failWrite(newError("sum", key, ErrInvalid, errEarlySum))
+	}
 	e := t.find(key)
 	if !t.committed || e == nil || !e.written {
 		return 0
@@ -244,25 +253,20 @@ func (t *Txn) Sum(key string) int64 {
 	return n
 }
 
+var errEarlySum = errors.New("Sum was called before the commit, which determines the sum: call it afterwards, " + //nolint:staticcheck // the name of a method
+	"or use Get after the addition to read the sum within the transaction")
+
 // evaluate reads the keys of all operations and replaces these by their results.
 func (t *Txn) evaluate(ctx context.Context) error {
-	var keys []string
 	for i := range t.entries {
 		if e := &t.entries[i]; e.write.IsStrict() { // its sum would be unknown
 			return newError("commit", e.key, ErrUnsupported, errUnsupported)
 		}
-		if e := &t.entries[i]; e.written && e.write.Op != txn.OpSet && !e.read {
-			keys = append(keys, e.key)
-		}
 	}
-	if err := t.read(ctx, "get", keys); err != nil {
+	if first, err := t.checkConditions(ctx, t.order.last); err != nil {
 		return err
-	}
-	for _, c := range t.conditions(t.order.last) {
-		e := t.find(c.key)
-		if err := c.check(e.value, e.found); err != nil {
-			return err
-		}
+	} else if first != nil {
+		return first
 	}
 	for i := range t.entries {
 		e := &t.entries[i]

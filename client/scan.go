@@ -128,7 +128,7 @@ func (t *Txn) next(ctx context.Context, cur *cursor) (pair Pair, ok bool, err er
 			}
 			value, exists, why := t.find(own).now()
 			if why != 0 {
-				return Pair{}, false, t.failWrite(t.explainBounds(operationError("scan", own, why)))
+				return Pair{}, false, t.failWrite(t.failRead(ctx, "scan", own, why))
 			}
 			if exists {
 				return Pair{own, value, t.c.timeOf(t.find(own).expiry())}, true, nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/anodekv/anode/internal/txn/slots"
@@ -29,6 +30,25 @@ type Stamp struct {
 	// between them. The last one is that of all further shards of the founding. Later shards are
 	// listed, or unknown.
 	generations string
+	// early is set while the stamp is that of a running transaction, see [StampTo]. It records that
+	// somebody has asked for its value.
+	early *atomic.Bool
+}
+
+// use records a use of the value.
+func (s Stamp) use() {
+	if s.early != nil {
+		s.early.Store(true)
+	}
+}
+
+// checkUnused returns an error if a transaction's stamp was used before its commit. s may be nil.
+func (s *Stamp) checkUnused() error {
+	if s == nil || s.early == nil || !s.early.Load() {
+		return nil
+	}
+	return newError("commit", "", ErrInvalid, errors.New("the stamp of StampTo was used before the commit, which determines it: "+
+		"use it after Update has returned, and keep the stamp of an earlier commit in another variable"))
 }
 
 // unknownGeneration stands for the generation of a shard that had no part in a stamp.
@@ -36,7 +56,7 @@ const unknownGeneration = "x"
 
 // newStamp returns a stamp that some shards have given.
 func (c *Client) newStamp(at txn.Stamp, shards []watch.Shard) Stamp {
-	return Stamp{at, uint32(c.founding), generationsOf(c.conn.Layout(), shards)}
+	return Stamp{at: at, cluster: uint32(c.founding), generations: generationsOf(c.conn.Layout(), shards)}
 }
 
 // generationsOf returns the field generations of a stamp.
@@ -67,15 +87,19 @@ func (s Stamp) shards(l *slots.Layout) []watch.Shard {
 }
 
 // IsZero reports whether s is the zero Stamp.
-func (s Stamp) IsZero() bool { return s == Stamp{} }
+func (s Stamp) IsZero() bool { return s == Stamp{early: s.early} }
 
 // Compare returns -1 if s is before other, +1 if it is after it, and 0 if they are the same place.
-func (s Stamp) Compare(other Stamp) int { return s.at.Compare(other.at) }
+func (s Stamp) Compare(other Stamp) int {
+	s.use()
+	other.use()
+	return s.at.Compare(other.at)
+}
 
 // Time returns the commit timestamp, by the clocks of the shards. Several commits can have the same
 // timestamp.
 func (s Stamp) Time() time.Time {
-	if s.IsZero() {
+	if s.use(); s.IsZero() {
 		return time.Time{}
 	}
 	return time.Unix(0, int64(s.at.Time))
@@ -84,7 +108,7 @@ func (s Stamp) Time() time.Time {
 // String returns the stamp as text, which is empty for the zero Stamp. The texts of different
 // commits sort like their stamps.
 func (s Stamp) String() string {
-	if s.IsZero() {
+	if s.use(); s.IsZero() {
 		return ""
 	}
 	return fmt.Sprintf("%016x-%08x-%08x-%s", int64(s.at.Time), s.at.Tie, s.cluster, s.generations)
@@ -118,7 +142,8 @@ func (s *Stamp) UnmarshalText(text []byte) (err error) {
 }
 
 // StampTo lets [Client.Update] or [Client.CompareAndSwap] store the stamp of its commit. It stores
-// the zero Stamp if the transaction fails or writes nothing.
+// the zero Stamp if the transaction fails or writes nothing. Only the commit determines the stamp:
+// if the function of the Update uses it before, the transaction fails with [ErrInvalid].
 //
 // The stamp is higher than all that this client has got before. If one of those stamps is more than
 // a second ahead of a shard's clocks, Update fails with [ErrClock]. With commit: tapir, the option

@@ -37,8 +37,8 @@ func evaluateWithin(w Write, now []byte, found bool, expiry Expiry) (Write, Fail
 	return set, why
 }
 
-// thenWithin is [Write.Then] for two additions of which one has bounds. Each checks its own sum, so
-// the bounds of the first move by what the second adds.
+// thenWithin is [Write.Then] for two additions that each check their own sum, against their bounds
+// or for an overflow. So the bounds of the first move by what the second adds.
 func (w *Write) thenWithin(next *Write) (both Write, ok bool) {
 	first, _ := ParseNumber(w.Value)
 	second, _ := ParseNumber(next.Value)

@@ -95,6 +95,10 @@ func numberIn(value []byte) int64 {
 	return n
 }
 
+// opposite reports whether two numbers have different signs. Adding the second can then undo an
+// overflow.
+func opposite(a, b int64) bool { return a < 0 && b > 0 || a > 0 && b < 0 }
+
 func lengthOf(value []byte) int64 { return int64(len(value)) }
 
 func evaluateSet(w Write, _ []byte, _ bool, _ Expiry) (Write, Failure) {
@@ -144,25 +148,22 @@ func evaluateAdd(w Write, now []byte, found bool, expiry Expiry) (Write, Failure
 }
 
 // Then returns the write that has the same effect as w and then next, on the same key. It returns
-// false if there is none, so that the effect depends on what the key holds.
+// false if there is none, so that the effect depends on what the key holds. The result fails
+// whenever one of the two would, but perhaps for another reason.
 func (w *Write) Then(next *Write) (both Write, why Failure, ok bool) {
 	switch {
 	case w.IsStrict() || next.IsStrict():
 		return Write{}, 0, false
-	case w.Op == OpAdd && next.Op == OpAdd:
-		a, _ := ParseNumber(w.Value)
-		b, _ := ParseNumber(next.Value)
-		n, fits := sum(a, b)
+	case w.Op == OpAdd && next.Op == OpAdd && !opposite(numberIn(w.Value), numberIn(next.Value)):
+		n, fits := sum(numberIn(w.Value), numberIn(next.Value))
 		return Write{Key: w.Key, Op: OpAdd, Value: Number(n), Expiry: w.Expiry}, 0, fits
 	case w.Adds() && next.Adds():
 		both, ok = w.thenWithin(next)
 		return both, 0, ok
-	case w.Relative() && w.Op.row().conditional: // no later write lifts its condition
-		return Write{}, 0, false
 	case w.Op == OpAppend && next.Op == OpAppend:
 		return Write{Key: w.Key, Op: OpAppend, Value: slices.Concat(w.Value, next.Value)}, 0, true
-	case w.Relative():
-		return *next, 0, next.Op == OpSet
+	case w.Relative(): // it can fail, even if the next write replaces its result
+		return Write{}, 0, false
 	}
 	// The key holds w.Value, or nothing.
 	if both, why = next.Evaluate(w.Value, !w.Delete, w.Expiry); why != 0 {

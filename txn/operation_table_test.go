@@ -199,8 +199,7 @@ func TestThenHasTheEffectOfBoth(t *testing.T) {
 func wrongCombination(first, second Write, keys []held) string {
 	both, known, ok := first.Then(&second)
 	if !ok {
-		replaced := second.Op == OpSet && !first.Op.row().conditional
-		if !first.IsStrict() && !second.IsStrict() && (!first.Relative() || replaced) {
+		if !first.IsStrict() && !second.IsStrict() && !first.Relative() {
 			return "the client reads the key without need"
 		}
 		return ""
@@ -216,8 +215,8 @@ func wrongCombination(first, second Write, keys []held) string {
 			wantWhy = FailureCondition // such a sum is beyond any bounds
 		}
 		switch {
-		case failed == FailureCondition && why == 0:
-			return fmt.Sprintf("on %+v the first condition is lost", k)
+		case failed != 0 && why == 0:
+			return fmt.Sprintf("on %+v the first failure is lost", k)
 		case failed == 0 && (got != want || why != wantWhy):
 			return fmt.Sprintf("%+v becomes %+v (%v), want %+v (%v)", k, got, why, want, wantWhy)
 		}
