@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"time"
 
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -47,6 +48,8 @@ type Large interface {
 	Held() bool
 	// Tentative reports whether the run has read a value that was only announced.
 	Tentative() bool
+	// WrittenTTL returns the time to live that the transaction has given to a known key, or 0.
+	WrittenTTL(key string) time.Duration
 	// LevelAt returns the last known feature level of the shard of a key.
 	LevelAt(key string) wire.Level
 }

@@ -3,6 +3,8 @@ package command
 import (
 	"math"
 	"time"
+
+	"github.com/anodekv/anode/internal/client/link"
 )
 
 var expiryCommands = []*Command{
@@ -17,7 +19,8 @@ var expiryCommands = []*Command{
 	{"persist", 2, Write, oneKey, persist},
 }
 
-// expiry says when a key expires. At most one of at and ttl is set. The zero value means never.
+// expiry says when a key expires. If ttl is set, at is at most an estimate. The zero value means
+// never.
 type expiry struct {
 	at  time.Time
 	ttl time.Duration // counted from the commit
@@ -48,11 +51,12 @@ func (c *call) now() time.Time {
 	return now
 }
 
-// expiryOf returns the present expiry of a key that exists.
+// expiryOf returns the present expiry of a key that exists. A time to live that an earlier command
+// of the transaction has set still counts from the commit.
 func (c *call) expiryOf(key string) expiry {
 	at, err := c.tx.Expires(c.ctx, key)
 	check(err)
-	return expiry{at: namedTime(at)}
+	return expiry{at: namedTime(at), ttl: link.Txn(c.tx).WrittenTTL(key)}
 }
 
 // parse returns the expiry that argument i names. The number must not be below least.

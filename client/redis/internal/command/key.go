@@ -71,7 +71,7 @@ func exists(c *call) { c.w.Int(existing(c.exist(c.keys(1, len(c.args))...))) }
 // times of day in whole milliseconds. A time to live ends at any nanosecond, so only one in a
 // million is taken for a time of day.
 func (c *call) moved(e expiry) expiry {
-	if e.at.Nanosecond()%int(time.Millisecond) == 0 || e.at.UnixNano() == math.MaxInt64 {
+	if e.ttl > 0 || e.at.Nanosecond()%int(time.Millisecond) == 0 || e.at.UnixNano() == math.MaxInt64 {
 		return e
 	}
 	return expiry{ttl: max(e.at.Sub(c.now()), 1)}
