@@ -17,7 +17,7 @@
 // # Single keys
 //
 // [Client.Get], [Client.Put] and [Client.Delete] work on one key. [Client.GetMulti] reads many keys
-// in one round trip. The shard itself executes [Client.Add], [Client.Append], [Client.PutIfAbsent]
+// at one instant. The shard itself executes [Client.Add], [Client.Append], [Client.PutIfAbsent]
 // and [Client.CompareAndSwap], so that they meet no conflicts. With the option [WithTTL] or
 // [ExpiresAt], a key expires.
 //

@@ -95,8 +95,8 @@ func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts 
 // shards, too, unless the transaction has hot keys in two of them. If the transaction also reads
 // the key, the value that it gets includes the sum, and is validated like every other.
 //
-// [Txn.Sum] returns the result after the commit. If the key does not hold a number, the commit
-// fails with [ErrNotNumber].
+// [Txn.Sum] returns the result after the commit. If the key does not hold a number, the transaction
+// fails with [ErrNotNumber], even if it overwrites or deletes the key afterwards.
 func (t *Txn) Add(ctx context.Context, key string, delta int64) error {
 	return t.operate(ctx, "add", key, txn.Write{Op: txn.OpAdd, Value: txn.Number(delta)})
 }

@@ -15,8 +15,8 @@
 //     that. So a saved stamp names the generations of its shards, and a part of the bootstrap
 //     number.
 //   - Each transaction carries the latest commit timestamp that its client knows, and the shard's
-//     clock passes it. Otherwise a program could write x and then y, and a watch would show y
-//     first.
+//     clock passes it. On the fast path, the client knows a bound from the early reply. Otherwise a
+//     program could write x and then y, and a watch would show y first.
 //   - A shard does not follow a time that is far ahead. It refuses such a watch or StampTo. Other
 //     transactions commit without this order, so that wrong clocks at one shard do not stop all
 //     others. A refused watch commits an empty transaction at its shards, which moves their clocks
