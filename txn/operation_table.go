@@ -14,8 +14,6 @@ type operation struct {
 	// relative means that the new value depends on the old one, and keeps its expiry. It adds a
 	// number to the old value, appends to it, or does neither.
 	relative, adds, appends bool
-	// conditional means that it can fail with [FailureCondition].
-	conditional bool
 	// strict means that only a shard evaluates it. A client does not combine it with another write.
 	strict bool
 	// evaluate is [Write.Evaluate]. It gets a copy, because a pointer would move each caller's
@@ -41,28 +39,26 @@ var operations = [...]operation{
 		evaluate: evaluateAppend,
 	},
 	OpIfAbsent: {
-		level:       feature.Operations,
-		conditional: true,
-		evaluate:    evaluateIfAbsent,
+		level:    feature.Operations,
+		evaluate: evaluateIfAbsent,
 	},
 	OpIfEqual: {
-		level:       feature.Operations,
-		conditional: true,
-		evaluate:    evaluateIfEqual,
+		level:    feature.Operations,
+		evaluate: evaluateIfEqual,
 	},
 	OpAddWithin: {
 		level:    feature.HotKeys,
-		relative: true, adds: true, conditional: true,
+		relative: true, adds: true,
 		evaluate: evaluateWithin, sum: numberIn,
 	},
 	OpAddStrict: {
 		level:    feature.HotKeys,
-		relative: true, adds: true, conditional: true, strict: true,
+		relative: true, adds: true, strict: true,
 		evaluate: evaluateStrictAdd, sum: numberIn,
 	},
 	OpAppendStrict: {
 		level:    feature.HotKeys,
-		relative: true, appends: true, conditional: true, strict: true,
+		relative: true, appends: true, strict: true,
 		evaluate: evaluateStrictAppend, sum: lengthOf,
 	},
 }

@@ -112,13 +112,12 @@ func sampleWrites(t *testing.T, op Operation) (writes []Write) {
 
 // Clients, leaders and replicas rely on the properties instead of evaluating the operation.
 func TestPropertiesDescribeTheEvaluation(t *testing.T) {
-	type properties struct{ relative, adds, appends, conditional bool }
+	type properties struct{ relative, adds, appends bool }
 	for i, row := range operations {
 		seen := properties{adds: true, appends: true}
 		for _, w := range sampleWrites(t, Operation(i)) {
 			for _, k := range sampleKeys() {
 				got, why := k.after(w)
-				seen.conditional = seen.conditional || why == FailureCondition
 				if why != 0 {
 					continue
 				}
@@ -128,7 +127,7 @@ func TestPropertiesDescribeTheEvaluation(t *testing.T) {
 			}
 		}
 		seen.appends = seen.appends && seen.relative // to insert a key also appends to nothing
-		if stated := (properties{row.relative, row.adds, row.appends, row.conditional}); stated != seen {
+		if stated := (properties{row.relative, row.adds, row.appends}); stated != seen {
 			t.Errorf("operation %d: the table says %+v, but it behaves as %+v", i, stated, seen)
 		}
 	}

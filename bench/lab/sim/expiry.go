@@ -233,7 +233,7 @@ func (c *cluster) checkSweeps(s *hosted) {
 		if _, locked := locks.BlockerAfter(laterSnapshots(locks, key, at), txn.ID{}, write); locked {
 			c.w.fail("%v: %q has expired, and a prepared transaction has read it", s, key)
 		}
-		c.checkLifetime(s, state, key, v.Value)
+		c.checkLifetime(s, state, key, v)
 		c.expectExpiry(key, v.Value, v.Expires, 0)
 		e.swept[string(key)] = at
 		c.situations[keyExpired]++

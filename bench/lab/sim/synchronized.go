@@ -7,6 +7,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/bench/workloads"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -50,16 +51,16 @@ func (q clockQuality) improve(c clock) clock {
 // clocksAre reports whether the clocks have had at least some quality so far.
 func (c *cluster) clocksAre(q clockQuality) bool { return c.plan.clocks >= q && c.expiries.leaps == 0 }
 
-// checkLifetime fails the run if a value has just expired before its time to live has passed since
-// the call that wrote it. After a loss of data, the time of a commit can be lost, too.
-func (c *cluster) checkLifetime(s *hosted, state *participant.Reader, key, value []byte) {
-	until, ok := c.expiries.livesUntil[string(value)]
+// checkLifetime fails the run if a value has just expired, or was due, before its time to live has
+// passed since the call that wrote it. After a loss of data, the time of a commit can be lost, too.
+func (c *cluster) checkLifetime(s *hosted, state *participant.Reader, key []byte, v *mvcc.Version) {
+	until, ok := c.expiries.livesUntil[string(v.Value)]
 	if !ok || !c.clocksAre(equalClocks) || c.hasLostData(state) {
 		return
 	}
 	c.situations[livedItsTime]++
-	if c.w.now < until {
-		c.w.fail("%v: %q has expired %d µs before its time to live has passed", s, key, until.Sub(c.w.now)/wire.Microsecond)
+	if end := min(c.w.now, wire.Time(v.Expires-epoch)); end < until {
+		c.w.fail("%v: %q ends %d µs before its time to live has passed", s, key, until.Sub(end)/wire.Microsecond)
 	}
 }
 
