@@ -99,7 +99,8 @@ func (s Stamp) Compare(other Stamp) int {
 // Time returns the commit timestamp, by the clocks of the shards. Several commits can have the same
 // timestamp.
 func (s Stamp) Time() time.Time {
-	if s.use(); s.IsZero() {
+	s.use()
+	if s.IsZero() {
 		return time.Time{}
 	}
 	return time.Unix(0, int64(s.at.Time))
@@ -108,7 +109,8 @@ func (s Stamp) Time() time.Time {
 // String returns the stamp as text, which is empty for the zero Stamp. The texts of different
 // commits sort like their stamps.
 func (s Stamp) String() string {
-	if s.use(); s.IsZero() {
+	s.use()
+	if s.IsZero() {
 		return ""
 	}
 	return fmt.Sprintf("%016x-%08x-%08x-%s", int64(s.at.Time), s.at.Tie, s.cluster, s.generations)

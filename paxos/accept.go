@@ -178,7 +178,7 @@ func (c *Core) acked(r ReplicaID, op Op) bool {
 	}
 	c.leases.acked(r, op)
 	c.advanceChosen()
-	if joined && !c.lead.established && !c.knowsTime() && !c.clocks.isMeasured(r) {
+	if joined && !c.lead.established && !c.clocks.suffice(&c.members) && !c.clocks.isMeasured(r) {
 		c.sendHeartbeat() // clients would wait for the next one
 	}
 	return true
@@ -189,7 +189,7 @@ func (c *Core) advanceChosen() {
 	own, _ := c.durable()
 	m := &c.members
 	q := m.quorumOp(own, c.followers.acked)
-	if !c.lead.established && q >= c.start && (m.alone() || m.majorityWithSelf(c.followers.known) && c.knowsTime()) {
+	if !c.lead.established && q >= c.start && (m.alone() || m.majorityWithSelf(c.followers.known) && c.clocks.suffice(m)) {
 		c.lead.established = true
 	}
 	if c.lead.sealed != nil {

@@ -64,6 +64,9 @@ func (k *clocks) knows(r ReplicaID) bool { return k.known[r] }
 
 func (k *clocks) isMeasured(r ReplicaID) bool { return k.measured[r] }
 
+// suffice reports whether a leader has measured enough clocks to check its own.
+func (k *clocks) suffice(m *members) bool { return m.majorityWithSelf(k.isMeasured) }
+
 func (k *clocks) count() int { return k.n }
 
 // wall returns the earliest time that a known clock can show.
@@ -85,6 +88,18 @@ func (k *clocks) ranked(now Time, rank int) int64 {
 	return int64(now) + k.sorted[min(rank, k.n-1)]
 }
 
+// ofVoters returns a time after the calls whose proposals a new leader merges. The leader has
+// measured no clock yet. But most voters had each of these proposals before they read their clocks.
+func (k *clocks) ofVoters(votes []*vote, now Time) int64 {
+	var voters []int64
+	for r, v := range votes {
+		if v != nil {
+			voters = append(voters, k.wall(ReplicaID(r), now))
+		}
+	}
+	return lowerMedian(voters)
+}
+
 // lowerMedian returns the median of some times, or the lower one of the two in the middle.
 func lowerMedian(times []int64) int64 {
 	slices.Sort(times)
@@ -96,18 +111,22 @@ func lowerMedian(times []int64) int64 {
 func (c *Core) SetWall(now Time, wall int64) { c.clocks.learn(c.cfg.Self, wall, now) }
 
 // Wall returns the time of the group. That is this replica's wall clock, if it can be the median of
-// the known clocks. Otherwise the other clocks count, as late as they can be, because a time to live
-// must not begin too early. At a leader that serves, no delay changes Wall while the clocks agree.
+// the known clocks. Otherwise the other clocks count, as late as they can be, because a time to
+// live must not begin too early. At a leader that serves, no delay changes Wall while the clocks
+// agree.
 func (c *Core) Wall(now Time) int64 {
 	k, earliest := &c.clocks, c.EarliestWall(now)
 	own := k.wall(c.cfg.Self, now)
 	var room [wire.MaxReplicas]int64
 	others, behind := room[:0], 0
 	for _, r := range c.members.others() {
-		if k.knows(r) {
-			if others = append(others, k.latest(r, now)); k.latest(r, now) < own {
-				behind++
-			}
+		if !k.knows(r) {
+			continue
+		}
+		latest := k.latest(r, now)
+		others = append(others, latest)
+		if latest < own {
+			behind++
 		}
 	}
 	switch {
@@ -130,33 +149,6 @@ func (c *Core) LatestWall(now Time) int64 {
 	return max(c.Wall(now), c.clocks.ranked(now, c.members.mayFail()))
 }
 
-// mergeWall returns the time for the proposals that a new leader merges. It has measured no clock
-// yet. But most voters had each of these proposals before they read their clocks.
-func (c *Core) mergeWall() int64 {
-	var voters []int64
-	for r, v := range c.change.votes {
-		if v != nil {
-			voters = append(voters, c.clocks.wall(ReplicaID(r), c.now))
-		}
-	}
-	return max(c.Wall(c.now), lowerMedian(voters))
-}
-
-// learnEchoed takes the clock from a follower's echo. sent is the time of the heartbeat, or 0 if
-// that is forgotten. The beginning of the view then serves for a first measurement.
-func (c *Core) learnEchoed(r ReplicaID, e *Echo, sent Time) {
-	c.clocks.learn(r, e.Wall, c.now)
-	switch {
-	case sent != 0:
-		c.clocks.measure(r, e.Wall, sent)
-	case e.Nonce != 0 && !c.lead.established:
-		c.clocks.measure(r, e.Wall, c.lead.began)
-	}
-}
-
-// knowsTime reports whether this leader has measured enough clocks to check its own.
-func (c *Core) knowsTime() bool { return c.members.majorityWithSelf(c.clocks.isMeasured) }
-
 // Shows reports whether a known wall clock of the group shows a time, give or take within.
 func (c *Core) Shows(now Time, wall int64, within wire.Duration) bool {
 	for _, r := range c.members.all() {
@@ -173,15 +165,5 @@ func (c *Core) LogStep(shift int64) {
 	c.agenda.open()
 	if c.serving() {
 		c.lead.step = Batch{Stepped: true, Shift: shift}
-	}
-}
-
-// proposeStep logs the step that waits, unless the window is closed for all entries.
-func (c *Core) proposeStep() {
-	if step := &c.lead.step; step.Stepped && c.log.windowOpen(&c.cfg.Limits) {
-		step.Proposed = c.Wall(c.now)
-		body := batchBody.Append(c.log.cut(2*batchOverhead), step)
-		*step = Batch{}
-		c.appendEntry(body)
 	}
 }

@@ -133,14 +133,12 @@ func TestDelaysDoNotMoveTheLogsClock(t *testing.T) {
 // mergesTooEarly has five members. A call began at 100. The new leader 1 and the voter 2 have its
 // proposal. The former leader and the voter 3 were last heard before the call.
 func mergesTooEarly() string {
-	c := Core{now: 150}
-	c.cfg.Self = 1
-	c.members, _ = membersNamed([]string{"a", "b", "c", "d", "e"}, "b")
+	const now = 150
+	var k clocks
 	for r, wall := range []int64{90, 150, 110, 95} {
-		c.clocks.learn(ReplicaID(r), wall, c.now)
+		k.learn(ReplicaID(r), wall, now)
 	}
-	c.change.votes[1], c.change.votes[2], c.change.votes[3] = &vote{}, &vote{}, &vote{}
-	if at := c.mergeWall(); at < 100 {
+	if at := k.ofVoters([]*vote{nil, {}, {}, {}, nil}, now); at < 100 {
 		return fmt.Sprint("the proposal gets the time ", at)
 	}
 	return ""

@@ -384,7 +384,7 @@ func (c *Core) check() {
 		violated("promised view %d in epoch %d", c.promised, c.formation.Epoch)
 	case c.status.hasState() && c.formation.Stage != Served:
 		violated("%v in a group that is %v", c.status, c.formation.Stage)
-	case c.serving() && !c.knowsTime():
+	case c.serving() && !c.clocks.suffice(&c.members):
 		violated("serving, but too few of the %d known clocks are measured", c.clocks.count())
 	case c.vector[c.cfg.Self] != c.incarnation:
 		violated("own incarnation %d, vector %v", c.incarnation, c.vector)

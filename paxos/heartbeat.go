@@ -13,7 +13,7 @@ import (
 type leaderState struct {
 	// established: a majority holds the log with which the view began. The leader serves no client
 	// before, because it may not have applied all ops that were chosen in earlier views.
-	// It also waits for [Core.knowsTime].
+	// It also waits until it has measured the clocks of f followers.
 	established bool
 	began       Time
 	// silent: the leader has heard from fewer than f followers for an election timeout. It then
@@ -196,7 +196,12 @@ func (c *Core) stepEcho(m *Message, e *Echo) {
 	sent := c.lead.heartbeatTimes.when(e.Nonce)
 	c.followers.echo(c.now, m.Sender, e, sent, c.log.last())
 	c.leases.echoed(m.Sender, sent, e.Lease)
-	c.learnEchoed(m.Sender, e, sent)
+	c.clocks.learn(m.Sender, e.Wall, c.now)
+	if sent != 0 {
+		c.clocks.measure(m.Sender, e.Wall, sent)
+	} else if e.Nonce != 0 && !c.lead.established { // its heartbeat is forgotten, but was of this view
+		c.clocks.measure(m.Sender, e.Wall, c.lead.began)
+	}
 	c.fitness.Answered(c.now, m.Sender, e.Nonce)
 	c.fitness.Reported(m.Sender, e.Report)
 	c.presence.followed[m.Sender] = c.now

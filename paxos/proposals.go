@@ -107,9 +107,10 @@ func (c *Core) appendMerged() {
 		rest = slices.DeleteFunc(rest, func(p []byte) bool { return bytes.Equal(p, command) })
 	})
 	c.merged += uint64(len(rest))
+	proposed := max(c.Wall(c.now), c.clocks.ofVoters(c.change.votes[:], c.now))
 	for len(rest) > 0 {
 		n, size := c.cut(rest)
-		c.log.own(batchBody.Append(c.log.cut(size), &Batch{Proposed: c.mergeWall(), Commands: rest[:n]}))
+		c.log.own(batchBody.Append(c.log.cut(size), &Batch{Proposed: proposed, Commands: rest[:n]}))
 		rest = rest[n:]
 	}
 }

@@ -71,7 +71,12 @@ func (c *Core) proposeQueued() {
 		c.followers.adjustThrottle(c.now, &c.log)
 	}
 	before := len(c.out.Send)
-	c.proposeStep()
+	if l.step.Stepped && c.log.windowOpen(&c.cfg.Limits) {
+		l.step.Proposed = c.Wall(c.now)
+		body := batchBody.Append(c.log.cut(2*batchOverhead), &l.step)
+		l.step = Batch{}
+		c.appendEntry(body)
+	}
 	for l.queue.len() > 0 && c.log.windowOpen(&c.cfg.Limits) && c.now >= c.followers.nextEntryAt() {
 		n, size := c.cut(l.queue.front(l.queue.len()))
 		l.batch = Batch{Proposed: c.Wall(c.now), Commands: l.queue.front(n)}

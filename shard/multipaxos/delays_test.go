@@ -35,7 +35,7 @@ func (c *clocked) isolate(r int) {
 	}
 }
 
-// putBrief writes a key with a time to live of 2 s, and returns the time before which it must exist.
+// putBrief writes a key with a time to live of 2 s, and returns until when it must exist.
 func (c *clocked) putBrief() wire.Time {
 	const life = 2 * wire.Second
 	c.write(txn.Write{Key: []byte("brief"), Value: []byte("1"), Expiry: txn.TTL(life)})

@@ -32,7 +32,7 @@ func (e *Engine) Ready(t replica.Instant) (out replica.Ready) {
 	}
 	wall := e.core.Wall(t.Now)
 	e.leader.SetTime(t.Now, txn.Timestamp(wall))
-	e.leader.SetWallError(wire.Duration(wall - e.core.EarliestWall(t.Now)))
+	e.leader.WallError = txn.Timestamp(wall - e.core.EarliestWall(t.Now))
 	if silence := e.leader.Silence(); silence > 0 { // Tick ends the patience
 		e.core.Expect(t.Now, silence)
 	}

@@ -52,8 +52,8 @@ func (c *steadyClock) watch(now wire.Time, core *paxos.Core, state *participant.
 	if !c.leads {
 		var last txn.Timestamp
 		last, c.shift = state.Steady()
-		// A leader may have taken a long delay for a step. To count from before that step would undo
-		// it, and end the keys that were written since too early.
+		// A leader may have taken a long delay for a step. To count from before that step would
+		// undo it, and end the keys that were written since too early.
 		if c.leads = true; c.time == 0 || c.under != c.shift {
 			// A clock that is behind the log says nothing about the time that has passed since. If
 			// fewer than a majority are, another one counts.

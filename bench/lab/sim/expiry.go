@@ -171,7 +171,8 @@ func (r *expiringRun) put(ctx context.Context, key string) error {
 		option = client.ExpiresAt(time.Unix(0, int64(expiry)))
 	}
 	value := r.c.Unique()
-	if c.expiries.lives[value] = expiry < 0; expiry < 0 {
+	c.expiries.lives[value] = expiry < 0
+	if expiry < 0 {
 		c.expiries.livesUntil[value] = c.w.now.Add(ttl)
 	}
 	r.writes = append(r.writes, txn.Write{Key: []byte(key), Value: []byte(value), Expiry: expiry})
@@ -233,7 +234,7 @@ func (c *cluster) checkSweeps(s *hosted) {
 		if _, locked := locks.BlockerAfter(laterSnapshots(locks, key, at), txn.ID{}, write); locked {
 			c.w.fail("%v: %q has expired, and a prepared transaction has read it", s, key)
 		}
-		c.checkLifetime(s, state, key, v)
+		s.checkLifetime(key, v)
 		c.expectExpiry(key, v.Value, v.Expires, 0)
 		e.swept[string(key)] = at
 		c.situations[keyExpired]++

@@ -8,7 +8,6 @@ import (
 	"github.com/anodekv/anode/internal/bench/workloads"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/mvcc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Most runs have clocks that are far apart and jump. Two promises hold only with better ones.
@@ -48,25 +47,22 @@ func (q clockQuality) improve(c clock) clock {
 	return c
 }
 
-// clocksAre reports whether the clocks have had at least some quality so far.
-func (c *cluster) clocksAre(q clockQuality) bool { return c.plan.clocks >= q && c.expiries.leaps == 0 }
+// holds reports whether the clocks of a cluster have had at least this quality so far.
+func (q clockQuality) holds(c *cluster) bool { return c.plan.clocks >= q && c.expiries.leaps == 0 }
 
 // checkLifetime fails the run if a value has just expired, or was due, before its time to live has
 // passed since the call that wrote it. After a loss of data, the time of a commit can be lost, too.
-func (c *cluster) checkLifetime(s *hosted, state *participant.Reader, key []byte, v *mvcc.Version) {
+func (s *hosted) checkLifetime(key []byte, v *mvcc.Version) {
+	c := s.c
+	lost := s.engine.Participant().Generation() > 0 || c.plan.Moves && c.situations[sawLoss] > 0
 	until, ok := c.expiries.livesUntil[string(v.Value)]
-	if !ok || !c.clocksAre(equalClocks) || c.hasLostData(state) {
+	if !ok || !equalClocks.holds(c) || lost {
 		return
 	}
 	c.situations[livedItsTime]++
 	if end := min(c.w.now, wire.Time(v.Expires-epoch)); end < until {
 		c.w.fail("%v: %q ends %d µs before its time to live has passed", s, key, until.Sub(end)/wire.Microsecond)
 	}
-}
-
-// hasLostData reports whether a shard has, or may have got its keys from one that has.
-func (c *cluster) hasLostData(state *participant.Reader) bool {
-	return state.Generation() > 0 || c.plan.Moves && c.situations[sawLoss] > 0
 }
 
 // writer is the attempt that has written a value.
@@ -82,7 +78,7 @@ func (w *watcher) checkOrder(commit *client.Commit) {
 	c := w.s.c
 	for _, change := range commit.Changes {
 		x, known := w.writers[workloads.ValueOf(change.Value)]
-		if !known || x.of.process == nil || !c.clocksAre(closeClocks) || w.s.memory.void {
+		if !known || x.of.process == nil || !closeClocks.holds(c) || w.s.memory.void {
 			continue
 		}
 		p := x.of.process

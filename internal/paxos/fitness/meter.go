@@ -47,7 +47,7 @@ type link struct {
 	// whole has both with the queues, and also those of busy periods.
 	trip, loss, whole series
 	// latest is the last value of trip that was measured. It is for the present and not for a
-	// judgement: while it is lower than the network allows, clients take their distance for a queue.
+	// judgement: while it is too low, clients take their distance for a queue.
 	latest wire.Duration
 }
 

@@ -74,6 +74,15 @@ func (u *unapplied) remove(command []byte) *request {
 	return r
 }
 
+// latestTime bounds the timestamp of a command.
+func (u *unapplied) latestTime(state *participant.Reader, number uint64) txn.Timestamp {
+	clock, reach := state.Clock(), state.Reach(u.wall)
+	for i := u.applied; i <= number; i++ {
+		clock = participant.LatestClock(u.at(i).command, clock, u.wall, reach)
+	}
+	return clock
+}
+
 // drop removes a command that the log did not accept.
 func (u *unapplied) drop(r *request) {
 	if i := slices.Index(u.list, r); i >= 0 {
@@ -154,17 +163,8 @@ func (l *Leader) replyEarly(r *request, number uint64, terms Terms) {
 	}
 	l.reply(r.senders[0].Caller, wire.KindEarly, txn.EarlyReplyBody.Append(nil, &txn.EarlyReply{
 		ID: r.id(), Hash: r.earlyHash, Status: status, Key: key, View: terms.View, Incarnations: terms.Incarnations,
-		Time: l.latestTime(number),
+		Time: l.unapplied.latestTime(l.state, number),
 	}))
-}
-
-// latestTime bounds the timestamp of an unapplied command.
-func (l *Leader) latestTime(number uint64) txn.Timestamp {
-	u, clock := &l.unapplied, l.state.Clock()
-	for i := u.applied; i <= number; i++ {
-		clock = l.state.LatestClock(clock, u.wall, u.at(i).command)
-	}
-	return clock
 }
 
 // obstacle returns nil if a transaction may get an early reply, and otherwise the counter for the

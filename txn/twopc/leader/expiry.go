@@ -21,7 +21,7 @@ func (l *Leader) sweepDeadline() (wire.Time, bool) {
 		return max(at, l.now), true
 	}
 	first, ok := l.state.NextExpiry()
-	return max(at, l.now.Add(min(wire.Duration(first-l.earliestWall()), times.LongestSweepWait))), ok
+	return max(at, l.now.Add(min(wire.Duration(first-(l.wall()-l.WallError)), times.LongestSweepWait))), ok
 }
 
 // sweep proposes a Sweep if that would delete a key. It reports whether it has searched.
@@ -29,11 +29,12 @@ func (l *Leader) sweep() bool {
 	if at, ok := l.sweepDeadline(); !ok || at > l.now {
 		return false
 	}
-	work, spared := l.order.PlanSweep(l.now, l.earliestWall(), l.state.Level() >= feature.Turns)
+	until := l.wall() - l.WallError
+	work, spared := l.order.PlanSweep(l.now, until, l.state.Level() >= feature.Turns)
 	if work == nil {
 		return true
 	}
-	m := twopc.Sweep{Until: l.earliestWall(), Shift: l.state.Store().Shift()}
+	m := twopc.Sweep{Until: until, Shift: l.state.Store().Shift()}
 	if (participant.Locks{Reader: l.state}).NamesSwept() {
 		var keys [][]byte
 		for i := range work.Writes {

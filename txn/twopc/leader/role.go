@@ -83,12 +83,6 @@ func (l *Leader) SetTime(now wire.Time, wall txn.Timestamp) {
 	l.now, l.wallAhead = now, wall-txn.Timestamp(now)
 }
 
-// SetWallError sets by how much the wall clocks may be behind the time of [Leader.SetTime].
-func (l *Leader) SetWallError(d wire.Duration) { l.wallError = d }
-
-// earliestWall returns a time that the wall clocks of the group have certainly reached.
-func (l *Leader) earliestWall() txn.Timestamp { return l.wall() - txn.Timestamp(l.wallError) }
-
 // wall returns the time according to the wall clocks of the group.
 func (l *Leader) wall() txn.Timestamp { return txn.Timestamp(l.now) + l.wallAhead }
 

@@ -37,8 +37,8 @@ func (s *State) checkReach() {
 
 // LatestClock returns the latest that a clock can be after a command whose entry has at most the
 // time wall. It covers the commands that may precede an early reply, and ignores what clients claim
-// beyond their reach.
-func (r *Reader) LatestClock(clock, wall txn.Timestamp, command Command) txn.Timestamp {
+// beyond [Reader.Reach].
+func LatestClock(command Command, clock, wall, reach txn.Timestamp) txn.Timestamp {
 	var claimed, moved txn.Timestamp
 	switch c := command.(type) {
 	case *Submit:
@@ -50,7 +50,7 @@ func (r *Reader) LatestClock(clock, wall txn.Timestamp, command Command) txn.Tim
 	case *load:
 		moved = c.message.Time
 	}
-	if claimed > r.Reach(wall) {
+	if claimed > reach {
 		claimed = 0
 	}
 	return max(clock+1, wall, claimed+1, moved+1)
