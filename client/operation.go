@@ -253,7 +253,7 @@ func (t *Txn) Sum(key string) int64 {
 	return n
 }
 
-var errEarlySum = errors.New("Sum was called before the commit, which determines the sum: call it afterwards, " + //nolint:staticcheck // the name of a method
+var errEarlySum = errors.New("Sum was called before the commit, which determines the sum: call it afterwards, " +
 	"or use Get after the addition to read the sum within the transaction")
 
 // evaluate reads the keys of all operations and replaces these by their results.
