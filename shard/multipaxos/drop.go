@@ -41,6 +41,9 @@ func (m *memory) postpones(t replica.Instant, f *wire.Frame) bool {
 	case f.Kind == wire.KindSnapshot && m.crowded() && !m.saved():
 		_, saves := e.core.Restate(e.state.Applied())
 		return saves // until its checkpoint is complete
+	case f.Kind == wire.KindFetch && f.Sender == paxos.Guest && e.state.Dropped():
+		// A learner that copies from this replica would end each of its snapshots by a restart.
+		return t.Now.Sub(x.stagedAt) <= times.SnapshotIdle
 	case f.Kind == wire.KindScan && e.state.Dropped():
 		var q txn.ScanRequest
 		if txn.ScanRequestBody.Decode(f.Body, &q) == nil && q.Copy {

@@ -145,6 +145,16 @@ var dropStories = map[string]func(*testing.T){
 		see(n.engine.Traffic().Waited > 0 && n.engine.Transactions().Waiting == 0, "a scan has waited, and no longer does")
 		c.settles("abc")
 	},
+	"learner-ends-snapshot": func(t *testing.T) {
+		c, _ := dropping(t, synced)
+		n, fetch := c.node("c"), wire.Frame{Body: wire.AppendValue(nil, &paxos.Fetch{Purpose: paxos.Learn, At: 1})}
+		fetch.Header = wire.Header{Kind: wire.KindFetch, Sender: paxos.Guest, Cluster: theCluster, Group: theGroup, Incarnation: 1}
+		c.await("c has its snapshot", func() bool {
+			n.inbox = append(n.inbox, letter{"d", fetch})
+			return !n.dropped()
+		})
+		see(c.reloads == 0, "the requests of a learner cause no restart")
+	},
 	"unsaved-keys-dropped": secondSnapshotWaits,
 	"copy-beside-unsaved":  secondSnapshotWaits,
 }
