@@ -14,6 +14,8 @@ mkdir -p /etc/anode
 (umask 077 && anode config keys >/etc/anode/keys)
 chown anode /etc/anode/keys
 anode config example --hosts 127.0.0.1,127.0.0.1,127.0.0.1 --shards 2 >/etc/anode/anode.yaml
+# This mode needs the most of the unit: shared memory, and a BPF directory.
+echo 'durability: async' >>/etc/anode/anode.yaml
 export ANODE_SERVERS=127.0.0.1:7000 ANODE_KEY_FILE=/etc/anode/keys
 for i in 1 2 3; do
   cp "$2" "/run/units/anode$i.service"
