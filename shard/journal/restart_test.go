@@ -239,6 +239,7 @@ func TestADamagedCheckpointIsReplacedByTheOneBefore(t *testing.T) {
 	h.Abandon()
 	// Without any checkpoint, the beginning is missing.
 	forget(t, numbered(h.cfg.Dir, checkpointPrefix, numbers[0]))
+	h.must(os.RemoveAll(numbered(h.cfg.Dir, segmentPrefix, 1))) // it may still wait for its reuse
 	for range 2 {
 		if saved, _, err := h.open(); err != nil || saved == nil || saved.Complete || saved.Chosen != 0 {
 			t.Fatalf("without checkpoints: %+v, %v", saved, err)
