@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -119,7 +118,6 @@ func TestSlowBackupsUnderLoad(t *testing.T) {
 	for _, tag := range load.tags {
 		p.must("txn", fmt.Sprintf("put %q 1000; put %q 1000", tag+"account-0", tag+"account-1"))
 	}
-	t.Cleanup(func() { forgetRings(t, filepath.Join(into, "a", "backup.json")) })
 	config := func(i int) string { return filepath.Join(p.dir, fmt.Sprintf("%d.yaml", i)) }
 	follower := exec.CommandContext(t.Context(), binary, "backup", "--config", config(1), "--follow", into)
 	if err := follower.Start(); err != nil {
@@ -186,24 +184,6 @@ func latestOf(t *testing.T, backup string) time.Time {
 		t.Fatalf("exit code %d, %s: %v", exit, errs, err)
 	}
 	return latest.Time
-}
-
-// forgetRings removes what the killed nodes of a cluster have left in shared memory.
-func forgetRings(t *testing.T, path string) {
-	var of struct{ Founding uint64 }
-	b, err := os.ReadFile(path)
-	if err == nil {
-		err = json.Unmarshal(b, &of)
-	}
-	left, _ := filepath.Glob(fmt.Sprintf("%s/anode-%x-*", server.RingDir, of.Founding)) // the pattern is valid
-	if err != nil || len(left) == 0 {
-		t.Errorf("no rings of the nodes: %v", err)
-	}
-	for _, ring := range left {
-		if err := os.Remove(ring); err != nil {
-			t.Error(err)
-		}
-	}
 }
 
 // Mistakes are refused before anything is written.

@@ -109,11 +109,12 @@ func TestDisksThatFailCostNoData(t *testing.T) {
 	}
 }
 
-// Disks take no writes. With one of them, the shards serve as before. With all, they acknowledge
-// writes from shared memory as long as the loss window allows, and then writes wait. The nodes
-// report the problem. When the disks work again, they get what they have missed.
+// Disks take no writes. With one of them, the shards serve as before. With all, nodes with async
+// acknowledge writes as long as the loss window allows, and then writes wait. The nodes report the
+// problem. When the disks work again, they get what they have missed.
 func TestSlowDisksThatTakeNoWrites(t *testing.T) {
 	t.Setenv("ANODE_ELECTION_TIMEOUT", "5s") // an election would need the disks
+	t.Setenv("ANODE_DURABILITY", "async")
 	t.Setenv("ANODE_LOSS_WINDOW", "3s")
 	p := startProcesses(t)
 	p.formed()

@@ -30,6 +30,7 @@ type fleet struct {
 	running map[string]*launch.Process
 	server  string // that commands and new nodes ask
 	starts  int
+	more    string // further lines of the configuration files
 }
 
 func (f *fleet) address(machine int) string { return fmt.Sprintf("%s:%d", f.host, 7000+100*machine) }
@@ -46,7 +47,7 @@ func (f *fleet) start(name, zone string, machine int) {
 	} else {
 		file += fmt.Sprintf("join: %s\naddress: %s\n", f.server, f.address(machine))
 	}
-	f.write(name+".yaml", file)
+	f.write(name+".yaml", file+f.more)
 	f.running[name] = serve(f.t, filepath.Join(f.dir, name+".yaml"))
 }
 

@@ -277,6 +277,7 @@ func newOperator(t *testing.T) *operator {
 	}
 	succeeds(t, syscall.Mount("tmpfs", o.shelves[1].dir, "tmpfs", 0, fmt.Sprintf("size=%dm", *operatorRounds*400)))
 	t.Cleanup(func() { succeeds(t, syscall.Unmount(o.shelves[1].dir, syscall.MNT_DETACH)) })
+	o.more = "durability: async\n" // so that a power loss takes writes that a backup may have
 	o.join()
 	return o
 }
