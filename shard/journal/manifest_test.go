@@ -146,6 +146,18 @@ func (h *host) unlist(number uint64) {
 	h.must(os.WriteFile(path, b, 0o600))
 }
 
+// unlistPosition makes the manifest say nothing about the last writes, as if their file had had
+// room for them.
+func (h *host) unlistPosition() {
+	h.t.Helper()
+	e, err := readManifest(h.cfg.Dir)
+	h.must(err)
+	b := make([]byte, block)
+	e.Position = 0
+	e.encode(b)
+	h.must(os.WriteFile(filepath.Join(h.cfg.Dir, manifestName), b, 0o600))
+}
+
 // A version without manifests has found the newest segment cut, has recovered, and has written a
 // shorter segment with that number.
 func cutBeforeADowngrade(t *testing.T) string {

@@ -174,6 +174,7 @@ func hideRing(t *testing.T) string {
 	h.awaitDisk()
 	h.Abandon()
 	path, _ := h.lastSegment()
+	h.unlistPosition()
 	loseBlock(t, path, block)
 	loseBlock(t, path, 2*block)
 	if saved, _, _ := h.look(); saved.Complete {
@@ -213,6 +214,7 @@ func tearWrite(t *testing.T) string {
 	h.Abandon()
 	path, _ = h.lastSegment()
 	forget(t, h.cfg.Ring)
+	h.unlistPosition()
 	loseBlock(t, path, maxBatch)
 	if saved, _, _ := h.look(); !saved.Damaged {
 		return "damage to a synced write is taken for a torn tail"
