@@ -16,7 +16,7 @@ func TestKernelsAcknowledgeInAMeasurement(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("the offloads need root")
 	}
-	s := started(t, launch.Cluster{Shards: 1, Admin: true})
+	s := started(t, launch.Cluster{Shards: 1, Admin: true, Durability: "async"})
 	acknowledged := regexp.MustCompile(`(?m)^anode_offload_commands_total\{by="kernel".*\} [1-9]`)
 	for until := time.Now().Add(time.Minute); time.Now().Before(until); {
 		measure(t, loadOf("put", 100*time.Millisecond), s, 4)
