@@ -41,7 +41,7 @@ type summaryCell struct{ title, workload string }
 type summaryRuns = map[summaryCell][]*runner.Report
 
 // separateClients gives each caller of the default table a client of its own.
-const separateClients, separateTitle = 64, "anode, 1 shard, separate clients"
+const separateClients, separateTitle = 64, "anode, 1 shard, `async`, separate clients"
 
 // summaryRows returns the systems of the table. They have no options, so that the promises hold.
 func summaryRows(dir, anodeProgram string) []summaryRow {
@@ -59,11 +59,11 @@ func summaryRows(dir, anodeProgram string) []summaryRow {
 	return []summaryRow{
 		{anode(4, "sync", 1), "anode, 4 shards", "strictly serializable across shards; survives a power loss"},
 		{anode(1, "sync", 1), "anode, 1 shard", "the same in one shard"},
-		{anode(1, "sync", separateClients), separateTitle, "the same"},
 		{postgres, "PostgreSQL", "one shard, with row locks; survives a power loss; failover needs another program"},
 		{etcd, "etcd", "strictly serializable, one shard; syncs each write, so it survives a power loss"},
 		{anode(4, "async", 1), "anode, 4 shards, `async`", "strictly serializable across shards; a power loss takes up to 100 ms"},
 		{anode(1, "async", 1), "anode, 1 shard, `async`", "the same in one shard"},
+		{anode(1, "async", separateClients), separateTitle, "the same"},
 		{raft, "hashicorp/raft", "strictly serializable, one shard; nothing is on disk"},
 		{redis, "Redis, `WAIT 1`", "one shard; a failover can lose acknowledged writes and show old values; syncs once a second"},
 	}
