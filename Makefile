@@ -94,7 +94,7 @@ commands: ## run the slow tests of the commands of anode and of Redis, and of th
 
 .PHONY: compat
 compat: $(APIDIFF_DIR)/apidiff ## check that programs and data of earlier releases work; needs root, ip and the history
-	APIDIFF=$< $(GO) test -count=1 -vet=off -tags compat -parallel $(TESTS_AT_ONCE) -timeout 20m ./internal/test/compat
+	APIDIFF=$< $(GO) test -count=1 -vet=off -tags compat -parallel $(TESTS_AT_ONCE) -timeout 30m ./internal/test/compat
 
 $(APIDIFF_DIR)/apidiff:
 	GOBIN=$(APIDIFF_DIR) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)

@@ -71,8 +71,6 @@ func eachRelease(t *testing.T, applies func(release) bool, test func(t *testing.
 	}
 }
 
-func always(release) bool { return true }
-
 func rolling(r release) bool { return !r.dumpsOnly }
 
 func basic(r release) bool { return r.basic }

@@ -17,7 +17,7 @@ import (
 
 // releases are the commits whose programs and data must keep working.
 var releases = []release{
-	{commit: "204c931", dumpsOnly: true, metricsQuery: "?labels=deprecated"},
+	{commit: "204c931", dumpsOnly: true},
 	{commit: "7e64ab8", basic: true, shortNames: true},
 	{commit: "1cb7ce4e", shortNames: true},
 	{commit: "9eaea2f9"},
@@ -41,8 +41,6 @@ type release struct {
 	locks bool
 	// servesAlone: after a power cut, a shard of the release needs no other one.
 	servesAlone bool
-	// metricsQuery makes /metrics show the labels of the release.
-	metricsQuery string
 }
 
 // last reports whether no release has followed.

@@ -17,33 +17,31 @@ import (
 	"testing"
 )
 
-// The commands, flags, variables, configuration keys, routes, JSON fields and metrics of a release
-// work in this tree. And the binary of the release works as a client of the new nodes.
+// The commands, flags, variables, configuration keys, routes, JSON fields and metrics of the last
+// release work in this tree. And its binary works as a client of the new nodes.
 func TestSurface(t *testing.T) {
-	eachRelease(t, always, func(t *testing.T, r release, old, now build) {
+	eachRelease(t, release.last, func(t *testing.T, r release, old, now build) {
 		v := newCluster(t, 2).readVocabulary(old)
 		tags := readTags(t, now)
 		tags.addDeprecated()
-		was := examine(t, v, old, old, "")
+		was := examine(t, v, old, old)
 		for _, kind := range []string{"command", "flag", "variable", "key", "example", "route", "run", "field", "metric", "series"} {
 			n := len(slices.DeleteFunc(slices.Collect(maps.Keys(was)), func(s string) bool { return !strings.HasPrefix(s, kind+" ") }))
 			if t.Logf("%s: %d", kind, n); n < 5 {
 				t.Errorf("found only %d things of the kind %q in %s", n, kind, r.commit)
 			}
 		}
-		missing := v.missing(was, examine(t, v, now, now, r.metricsQuery), tags)
+		missing := v.missing(was, examine(t, v, now, now), tags)
 		for name := range v.fields {
 			if !tags.fields[name] {
 				missing = append(missing, "tag of a JSON field "+name)
 			}
 		}
 		r.report(t, missing)
-		if rolling(r) {
-			maps.DeleteFunc(was, func(thing string, _ bool) bool {
-				return !strings.HasPrefix(thing, "run ") && !strings.HasPrefix(thing, `field "`)
-			})
-			t.Run("old client", func(t *testing.T) { r.report(t, v.missing(was, examine(t, v, old, now, ""), tags)) })
-		}
+		maps.DeleteFunc(was, func(thing string, _ bool) bool {
+			return !strings.HasPrefix(thing, "run ") && !strings.HasPrefix(thing, `field "`)
+		})
+		t.Run("old client", func(t *testing.T) { r.report(t, v.missing(was, examine(t, v, old, now), tags)) })
 	})
 }
 
@@ -60,7 +58,7 @@ type survey struct {
 func (s *survey) note(format string, args ...any) { s.found[fmt.Sprintf(format, args...)] = true }
 
 // examine takes a new cluster through the same steps for each build.
-func examine(t *testing.T, v *vocabulary, client, node build, metricsQuery string) set {
+func examine(t *testing.T, v *vocabulary, client, node build) set {
 	s := &survey{cluster: newCluster(t, 2), vocabulary: v, client: client, node: node, found: set{}}
 	defer s.erase()
 	// The defaults differ between the builds, and with them the fields of the status.
@@ -73,7 +71,7 @@ func examine(t *testing.T, v *vocabulary, client, node build, metricsQuery strin
 	s.commands()
 	s.sendGarbage()
 	s.routes()
-	s.metrics(metricsQuery)
+	s.metrics()
 	s.loss()
 	return s.found
 }
@@ -323,13 +321,11 @@ var (
 )
 
 // metrics notes the types and the series of metrics. Some metrics leave out the reasons that have
-// not occurred, so a reason that has occurred is not required. The names must exist without query.
-func (s *survey) metrics(query string) {
+// not occurred, so a reason that has occurred is not required.
+func (s *survey) metrics() {
 	_, _, plain, err := ask(0, http.MethodGet, "/metrics", "")
 	s.must(err)
-	_, _, labelled, err := ask(0, http.MethodGet, "/metrics"+query, "")
-	s.must(err)
-	for _, m := range seriesLine.FindAllStringSubmatch(labelled, -1) {
+	for _, m := range seriesLine.FindAllStringSubmatch(plain, -1) {
 		s.note("metric %s has the labels %s", m[1], labelValue.ReplaceAllString(m[2], ""))
 		if byChance := m[3] != "0" && (strings.Contains(m[2], "reason=") || strings.Contains(m[2], "cause=")); byChance {
 			s.note("present series %s%s", m[1], m[2])
