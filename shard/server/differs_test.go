@@ -65,6 +65,11 @@ func TestSlowAReplicaWithOtherDataTakesNoPart(t *testing.T) {
 	c.start("n2")
 	db = c.open()
 	put(db, "later", 20)
+	for _, name := range []string{"n1", "n2"} { // so that the view begins with a longer log than n0 has
+		c.stop(name)
+		c.start(name)
+	}
+	c.ready("n1", "n2")
 	c.start("n0")
 	c.eventually("n0 finds that it differs", func() bool { return c.has("n0", admin.CauseDiffers, admin.Failure) })
 	c.eventually("the leader warns", func() bool { return c.has(c.leader(0), admin.CauseDiffers, admin.Warning) })
