@@ -50,7 +50,8 @@ func (s *diagnosis) problems() []admin.Problem {
 	}
 	if s.Differs {
 		return []admin.Problem{s.problem(admin.CauseDiffers, admin.Failure, "the data of this node differs from that of most members, and the replica takes no part; "+
-			"it may have the only copy of acknowledged writes, and nothing was deleted: save it with `anode backup`, which another cluster can restore; "+
+			"it may have the only copy of acknowledged writes, and nothing was deleted: save it with `anode backup`, which will report that later writes are missing, "+
+			"and restore that in another cluster; "+
 			"then stop the node, move its data directory away, and start it with an empty one: it copies its data from them")}
 	}
 	out := []admin.Problem{s.ofClock(), s.unlessUnused(s.ofShard()), s.ofJournal(), s.ofMemory(), s.ofSlowCopy(), s.ofChange(), s.ofSlots(), s.ofShardCount()}
