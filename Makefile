@@ -127,7 +127,7 @@ bpf-fresh: ## check that the committed kernel programs match their sources (need
 .PHONY: bpf-test
 bpf-test: ## test what needs root: kernel programs, offloads, the systemd unit, the laboratory; a skipped test fails
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off ./bpf/...
-	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -run "TestServiceOfTheShippedUnit|TestRootIsGivenUp" ./cmd/anode
+	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -run "TestServiceOfTheShippedUnit|TestRootIsGivenUp|TestADemoTakesNoCommandsOfAHost" ./cmd/anode
 	ANODE_BPF_REQUIRED=1 $(RACE) -skip $(SLOW) ./bench/lab/offload
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -run $(SLOW) ./bench/lab/offload
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -p 1 $(addprefix ./,$(filter-out %/offload,$(LABORATORY)))

@@ -12,9 +12,6 @@ import (
 // network and an /etc of the test's own.
 func TestADemoTakesNoCommandsOfAHost(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("namespaces need root")
-	}
 	const script = `
 		ip link set lo up
 		mount -t tmpfs tmpfs /etc
@@ -31,7 +28,10 @@ func TestADemoTakesNoCommandsOfAHost(t *testing.T) {
 	cmd.Dir, cmd.SysProcAttr = t.TempDir(), &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS}
 	out, err := cmd.CombinedOutput()
 	if cmd.Process == nil {
-		t.Skip("no namespaces:", err)
+		if os.Getenv("ANODE_BPF_REQUIRED") == "1" {
+			t.Fatal("no namespaces:", err)
+		}
+		t.Skip("namespaces need root:", err)
 	}
 	for _, want := range []string{"they need --servers 127.0.0.1:7000", "no put", "no command", "exit code 2"} {
 		if !strings.Contains(string(out), want) {
