@@ -145,12 +145,14 @@ func TestConcurrentDeletesCountEachKeyOnce(t *testing.T) {
 			for _, db := range callers {
 				wg.Go(func() {
 					n, err := db.DeletePrefix(ctx, "junk/")
-					if total.Add(n); err != nil {
+					total.Add(n)
+					if err != nil {
 						t.Error(err)
 					}
 				})
 			}
-			if wg.Wait(); total.Load() != keys {
+			wg.Wait()
+			if total.Load() != keys {
 				t.Errorf("%d keys are counted as %d", keys, total.Load())
 			}
 			wantCount(t, callers[0], "junk/", 0)
@@ -188,7 +190,8 @@ func TestDeletePrefixEndsBesideWriters(t *testing.T) {
 			total += keys
 		}))
 		stop()
-		if wg.Wait(); total != old {
+		wg.Wait()
+		if total != old {
 			t.Errorf("%d keys are deleted", total)
 		}
 		wantCount(t, db, "k/", added)

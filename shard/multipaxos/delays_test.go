@@ -45,7 +45,8 @@ func (c *clocked) putBrief() wire.Time {
 // endsEarly waits until that key is gone.
 func (c *clocked) endsEarly(until wire.Time) string {
 	for c.leader().engine.Participant().Value([]byte("brief")).Found {
-		if c.run(turn); c.now > until.Add(2*wire.Second) {
+		c.run(turn)
+		if c.now > until.Add(2*wire.Second) {
 			return "the key does not expire"
 		}
 	}

@@ -21,7 +21,8 @@ func TestALaterCommandKeepsANewTimeToLive(t *testing.T) {
 		beforeCommit := time.Now()
 		h.must(tx.Commit(ctx))
 		at, err := h.db.Begin().Expires(ctx, "a")
-		if h.must(err); at.Before(beforeCommit.Add(100 * time.Second)) {
+		h.must(err)
+		if at.Before(beforeCommit.Add(100 * time.Second)) {
 			t.Errorf("%q: the key lives for %v", lines, at.Sub(beforeCommit))
 		}
 	}

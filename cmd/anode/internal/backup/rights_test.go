@@ -76,7 +76,8 @@ func TestAllRevocationsOfABackupApply(t *testing.T) {
 		at := timeOf(w.now + 10_000)
 		w.now += 1e9
 		store(w.shards[1], rights.Record{ID: 5, Name: "leaked", Revoked: true})
-		if w.backUp(into); checkpoint {
+		w.backUp(into)
+		if checkpoint {
 			w.checkpoint(w.shards[1])
 		}
 		w.settle()
