@@ -10,7 +10,6 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/sim"
 	"github.com/anodekv/anode/cmd/internal/flagvalue"
-	"github.com/anodekv/anode/internal/base/deprecated"
 )
 
 // shrinkRuns limits the runs of --shrink to a minute or two.
@@ -29,9 +28,6 @@ func (c *cutFlags) register(flags *pflag.FlagSet) {
 	flags.IntVar(&c.Clients, "clients", 0, "maximum number of clients; 0 lets the seed choose")
 	flags.BoolVar(&c.NoCrowd, "no-crowd", false, "leave out the callers that share the first client")
 	flags.DurationVar((*time.Duration)(&c.Faults), "faults-for", 0, "maximum time with faults; 0 lets the seed choose")
-	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-		return pflag.NormalizedName(deprecated.FlagName("anode-lab sim", name))
-	})
 }
 
 func (c *cutFlags) cut() (sim.Cut, error) {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/doctor"
-	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/internal/base/printable"
 )
 
@@ -73,7 +72,7 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			if err := printResult(cmd, deprecated.WithFields(deprecated.DoctorCommand, &r), "%s", reportText(&r)); err != nil {
+			if err := printResult(cmd, &r, "%s", reportText(&r)); err != nil {
 				return err
 			}
 			if n := r.Failed(); n > 0 {

@@ -39,10 +39,20 @@ func reachFlags(cmd *cobra.Command) (words []string) {
 	return words
 }
 
+// replacedFlags has, for the names that people try, the flag that does what they mean.
+var replacedFlags = map[string]string{"group": "shard", "node": "admin"}
+
 // explainFlag adds a hint to the error for an unknown flag, which may be a key or a value. The hint
 // repeats the command line with its known flags first.
 func explainFlag(cmd *cobra.Command, err error) error {
-	if cmd.GroupID != "keys" || !errors.As(err, new(*pflag.NotExistError)) {
+	var unknown *pflag.NotExistError
+	if !errors.As(err, &unknown) {
+		return err
+	}
+	if name := replacedFlags[unknown.GetSpecifiedName()]; cmd.Flag(name) != nil {
+		return fmt.Errorf("%w: use --%s", err, name)
+	}
+	if cmd.GroupID != "keys" {
 		return err
 	}
 	line := os.Args[1:]

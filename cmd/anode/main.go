@@ -111,7 +111,6 @@ have been made then, too.`,
 		doctorCommand(), statusCommand(), topCommand(), healthCommand(), offloadCommand(),
 		commitCommand(), recoverCommand(), nodeCommand(), rebalanceCommand(), userCommand())
 	root.AddCommand(benchCommand(), versionCommand(), manualCommand(), statefulSetCommand())
-	addDeprecatedFlags(root)
 	return finishRoot(root)
 }
 

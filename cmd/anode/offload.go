@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
-	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
@@ -80,7 +79,7 @@ Exit codes:
 
 func printOffloads(r *admin.OffloadReply, output string) error {
 	if output == "json" {
-		return printJSON(deprecated.WithFields(deprecated.Offload, r))
+		return printJSON(r)
 	}
 	printable.Fprintf(os.Stdout, "node %s: %s\n", r.Node, offloadLine(&r.Offload))
 	for _, s := range r.Replicas {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
@@ -178,7 +177,7 @@ func printNoLoss(intact []topology.ID, only *topology.ID, addr, output string) e
 func printLosses(lost []adminclient.LostShard, output string) error {
 	for i := range lost {
 		if output == "json" {
-			if err := printJSON(deprecated.WithFields(deprecated.RecoverCommand, &lost[i])); err != nil {
+			if err := printJSON(&lost[i]); err != nil {
 				return err
 			}
 			continue
@@ -222,7 +221,7 @@ func printRecovered(lost []adminclient.LostShard, addr, output string) error {
 		switch {
 		case !l.Accepted:
 		case output == "json":
-			if err := printJSON(deprecated.WithFields(deprecated.RecoverCommand, l)); err != nil {
+			if err := printJSON(l); err != nil {
 				return err
 			}
 		case l.Unentered != "": // its line was printed

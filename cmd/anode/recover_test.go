@@ -336,7 +336,7 @@ func (p *processes) runRecover(args ...string) (out, errs string, exit int) {
 func (p *processes) recovers(node int) {
 	p.t.Helper()
 	out, errs, exit := p.runRecover("--admin", p.admin(node), "--shard", "0", "--accept-data-loss", "-o", "json")
-	if exit != 0 || out != `{"shard":0,"keys":0,"bytes":0,"may_split":true,"accepted":true,"serves":true,"generation":1,"group":0,"formed":true,"epoch":1}`+"\n" ||
+	if exit != 0 || out != `{"shard":0,"keys":0,"bytes":0,"may_split":true,"accepted":true,"serves":true,"generation":1}`+"\n" ||
 		!strings.Contains(errs, "Warning: accepting a loss can split transactions") {
 		p.t.Fatalf("exit code %d, %q, %q", exit, out, errs)
 	}

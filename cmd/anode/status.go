@@ -20,7 +20,6 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/base/wait"
 	"github.com/anodekv/anode/internal/paxos/feature"
@@ -204,7 +203,7 @@ func printStatus(w io.Writer, nodes []admin.NodeStatus, output string) error {
 	out := bufio.NewWriter(w)
 	if output == "json" {
 		for i := range nodes {
-			if err := printable.JSON(out, deprecated.WithFields(deprecated.Status, &nodes[i])); err != nil {
+			if err := printable.JSON(out, &nodes[i]); err != nil {
 				return err
 			}
 		}

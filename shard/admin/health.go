@@ -12,28 +12,24 @@ type Health struct {
 	// Problems are the reasons, the worst first. If there are only warnings, the status code is
 	// 200.
 	Problems []Problem `json:"problems,omitempty"`
-	// Troubled are the replicas that keep the node from being ready.
-	//
-	// Deprecated: Use Problems.
-	Troubled []Trouble `json:"troubled,omitempty"`
 }
 
 // livez answers whether the loops of all replicas run. Only a restart can help if one does not. But
 // with durability: memory a restart costs the node its data, so whatever restarts nodes should wait
 // for several failures in a row.
 func (e *Endpoint) livez(r *http.Request) (int, any) {
-	return e.answerHealth(slices.DeleteFunc(slices.Clone(e.problems(r)), func(p Problem) bool { return p.Cause != CauseStuck }))
+	return answerHealth(slices.DeleteFunc(slices.Clone(e.problems(r)), func(p Problem) bool { return p.Cause != CauseStuck }))
 }
 
 // readyz answers whether every replica of the node takes part in its shard, and the shard has a
 // leader that serves, on this node or another. Nothing should restart a node because of it. Mostly
 // the reason is other nodes, or a recovery that a restart would begin again.
 func (e *Endpoint) readyz(r *http.Request) (int, any) {
-	return e.answerHealth(e.problems(r))
+	return answerHealth(e.problems(r))
 }
 
-func (e *Endpoint) answerHealth(all []Problem) (int, any) {
-	h := Health{OK: Ready(all), Problems: all, Troubled: e.troubled(all)}
+func answerHealth(all []Problem) (int, any) {
+	h := Health{OK: Ready(all), Problems: all}
 	if !h.OK {
 		return http.StatusServiceUnavailable, h
 	}

@@ -27,9 +27,18 @@ func (e *Endpoint) metrics() http.Handler {
 	registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collector{e.node},
 	)
-	options := promhttp.HandlerOpts{Registry: registry}
-	return metricsByLabels(promhttp.HandlerFor(deprecatedMetrics{registry, false}, options),
-		promhttp.HandlerFor(deprecatedMetrics{registry, true}, options))
+	scrape := promhttp.HandlerFor(registry, promhttp.HandlerOpts{Registry: registry})
+	refuse := inJSON(func(*http.Request) (int, any) {
+		return http.StatusBadRequest, complain("/metrics has no parameter labels: remove it, and write shard in queries that have the label group")
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Whoever asks for other labels has alerts that would never fire with these.
+		if r.URL.Query().Get("labels") != "" {
+			refuse(w, r)
+			return
+		}
+		scrape.ServeHTTP(w, r)
+	})
 }
 
 // The metrics that are fields of the status, and those that are not.

@@ -38,7 +38,7 @@ type OffloadOutcome struct {
 // switchOffloads switches offloads on or off.
 func (e *Endpoint) switchOffloads(r *http.Request) (int, any) {
 	var q OffloadRequest
-	if code, err := readCommand(r, &q, "anode offload", `{"offloads":"all"}`); err != nil {
+	if code, err := readCommand(r, &q, "anode offload", `{"offloads":"all"}, or {"shard":N,"offloads":"all"} for one shard`); err != nil {
 		return code, complain("%v", err)
 	}
 	wanted, err := replica.ParseOffloads(q.Offloads)

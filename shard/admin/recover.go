@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -78,11 +79,11 @@ func readCommand(r *http.Request, q any, command, expected string) (code int, er
 	if t, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || t != "application/json" {
 		return http.StatusUnsupportedMediaType, fmt.Errorf("send application/json, or use `%s`", command)
 	}
-	body, err := renamedBody(r)
+	body, err := io.ReadAll(r.Body)
 	if tooLong := new(http.MaxBytesError); errors.As(err, &tooLong) {
 		return http.StatusRequestEntityTooLarge, err
 	}
-	d := json.NewDecoder(body)
+	d := json.NewDecoder(bytes.NewReader(body))
 	d.DisallowUnknownFields()
 	if err != nil || d.Decode(q) != nil || d.Decode(&struct{}{}) != io.EOF {
 		return http.StatusBadRequest, fmt.Errorf("expected %s", expected)

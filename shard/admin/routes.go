@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/base/adminsock"
-	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/internal/base/wait"
 )
 
@@ -28,14 +27,14 @@ type route struct {
 
 func (e *Endpoint) routes() []route {
 	all := []route{
-		{"/status", http.MethodGet, reads, answerTime, inJSON(withDeprecated(deprecated.Status, e.status))},
+		{"/status", http.MethodGet, reads, answerTime, inJSON(e.status)},
 		{"/livez", http.MethodGet, reads, answerTime, inJSON(e.livez)},
 		{"/readyz", http.MethodGet, reads, answerTime, inJSON(e.readyz)},
 		{"/metrics", http.MethodGet, reads, answerTime, e.metrics()},
-		{"/offload", http.MethodPost, commands, answerTime, inJSON(withDeprecated(deprecated.Offload, e.switchOffloads))},
+		{"/offload", http.MethodPost, commands, answerTime, inJSON(e.switchOffloads)},
 		{"/commit", http.MethodPost, commands, answerTime, inJSON(e.switchCommit)},
 		{"/losses", http.MethodGet, reads, answerTime, inJSON(e.losses)},
-		{"/recover", http.MethodPost, commands, answerTime, inJSON(withDeprecated(deprecated.Recover, e.decide))},
+		{"/recover", http.MethodPost, commands, answerTime, inJSON(e.decide)},
 	}
 	if e.pprof { // stack traces show the arguments of functions, and so parts of keys and secrets
 		for path, h := range map[string]http.HandlerFunc{

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/base/adminsock"
-	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
@@ -78,12 +77,12 @@ func (o *operator) do(method, path, body string, header ...string) (code int, an
 	return a.StatusCode, string(b), a.Header
 }
 
-// read decodes the answer to a GET into v, and rejects unknown fields that are not deprecated.
+// read decodes the answer to a GET into v, and rejects unknown fields.
 func (o *operator) read(path string, v any) (code int) {
 	o.tb.Helper()
 	code, answer, h := o.do(http.MethodGet, path, "")
 	err := json.Unmarshal([]byte(answer), v)
-	again, _ := json.Marshal(deprecated.WithFields(path, v))
+	again, _ := json.Marshal(v)
 	if err != nil || answer != string(again)+"\n" || h.Get("Content-Type") != "application/json" {
 		o.tb.Fatalf("%s: %v, %q", path, err, answer)
 	}

@@ -47,6 +47,12 @@
 {{- end }}
 {{- end }}
 
+{{- range $old, $key := dict "groups" "shards and shardReplicas" "doubt-bound" "config.transaction-timeout" "session-bound" "config.session-timeout" }}
+{{- if hasKey $.Values.config $old }}
+{{- fail (printf "config.%s is no setting, and the pods would refuse it: set %s" $old $key) }}
+{{- end }}
+{{- end }}
+
 {{- if and (.Values.backup).claim (eq (toString .Values.config.durability) "memory") }}
 {{- fail "backup.claim is set, and with config.durability=memory the nodes have no files to back up: take dumps instead" }}
 {{- end }}

@@ -18,12 +18,12 @@ import (
 )
 
 // The commands, flags, variables, configuration keys, routes, JSON fields and metrics of the last
-// release work in this tree. And its binary works as a client of the new nodes.
+// release work in this tree, except for those in the table of the changelog. And its binary works
+// as a client of the new nodes.
 func TestSurface(t *testing.T) {
 	eachRelease(t, release.last, func(t *testing.T, r release, old, now build) {
 		v := newCluster(t, 2).readVocabulary(old)
 		tags := readTags(t, now)
-		tags.addDeprecated()
 		was := examine(t, v, old, old)
 		for _, kind := range []string{"command", "flag", "variable", "key", "example", "route", "run", "field", "metric", "series"} {
 			n := len(slices.DeleteFunc(slices.Collect(maps.Keys(was)), func(s string) bool { return !strings.HasPrefix(s, kind+" ") }))
@@ -37,11 +37,14 @@ func TestSurface(t *testing.T) {
 				missing = append(missing, "tag of a JSON field "+name)
 			}
 		}
-		r.report(t, missing)
+		removed := readRemoved(t)
+		r.report(t, slices.DeleteFunc(missing, removed.excuses))
 		maps.DeleteFunc(was, func(thing string, _ bool) bool {
 			return !strings.HasPrefix(thing, "run ") && !strings.HasPrefix(thing, `field "`)
 		})
-		t.Run("old client", func(t *testing.T) { r.report(t, v.missing(was, examine(t, v, old, now), tags)) })
+		t.Run("old client", func(t *testing.T) {
+			r.report(t, slices.DeleteFunc(v.missing(was, examine(t, v, old, now), tags), removed.excuses))
+		})
 	})
 }
 
@@ -169,14 +172,6 @@ func (s *survey) noteIf(condition bool, format string, args ...any) {
 	}
 }
 
-// shard returns the release's word for a shard, in flags and in requests.
-func (s *survey) shard() string {
-	if slices.Contains(s.flags["recover"], "--shard") {
-		return "shard"
-	}
-	return "group"
-}
-
 // commands runs the commands that the release has.
 func (s *survey) commands() {
 	for _, line := range []string{
@@ -184,9 +179,9 @@ func (s *survey) commands() {
 		"put a 1", "put \xff \xff", "put brief 1 --ttl 1h", "get a \xff", "get nothing", "cas a 1 2", "cas a 0 2", "cas --absent b 1",
 		"add a 1", "append b 2", "txn get\ta put\tc\t1 delete\tb", "txn check\ta\tabsent", "scan", "scan --reverse --limit 1", "count",
 		"get a --transport tcp", "watch --follow --limit 1", "delete c", "dump all.dump", "restore --check all.dump",
-		"restore --resume all.dump", "restore --SHARD 1 all.dump", "backup --config anode.yaml backup", "restore --check backup",
+		"restore --resume all.dump", "restore --shard 1 all.dump", "backup --config anode.yaml backup", "restore --check backup",
 		"bench --keys 20 --clients 2 --warmup 0s --for 200ms", "status", "status --admin " + adminAddr(1), "health", "health --live",
-		"commit tapir", "offload on --SHARD 1 --only ack", "offload on --node n0", "offload on --node n1", "offload on",
+		"commit tapir", "offload on --shard 1 --only ack", "offload on",
 	} {
 		s.invoke(line)
 	}
@@ -195,7 +190,6 @@ func (s *survey) commands() {
 // invoke notes the exit code and the JSON of a command, if the release has the command and its
 // flags. A tab in a line is a space within an argument.
 func (s *survey) invoke(line string) {
-	line = strings.ReplaceAll(line, "SHARD", s.shard())
 	args := strings.Split(line, " ")
 	flags, ok := s.flags[args[0]]
 	if args[0] == "config" {
@@ -293,17 +287,16 @@ func (s *survey) routes() {
 			}
 		}
 	}
-	s.request(http.MethodPost, "/offload", `{"SHARD":1,"offloads":"all","off":false}`, http.StatusOK)
+	s.request(http.MethodPost, "/offload", `{"shard":1,"offloads":"all","off":false}`, http.StatusOK)
 	if s.found["route POST /commit"] {
 		s.request(http.MethodPost, "/commit", `{"commit":"tapir"}`, http.StatusOK)
 	}
-	s.request(http.MethodPost, "/recover", `{"SHARD":1,"accept_data_loss":true}`, http.StatusConflict)
+	s.request(http.MethodPost, "/recover", `{"shard":1,"accept_data_loss":true}`, http.StatusConflict)
 }
 
 // request repeats a request until it gets a status code, and notes the fields of the answer.
 func (s *survey) request(method, path, body string, want int) {
 	s.t.Helper()
-	body = strings.ReplaceAll(body, "SHARD", s.shard())
 	s.await(method+" "+path+" "+body, func() error {
 		code, _, answer, err := ask(0, method, path, body)
 		if err != nil || code != want {
@@ -363,7 +356,7 @@ func (s *survey) loss() {
 	}
 	s.invoke("health --admin " + adminAddr(0))
 	s.invoke("recover")
-	s.request(http.MethodPost, "/recover", `{"SHARD":1,"accept_data_loss":true}`, http.StatusOK)
+	s.request(http.MethodPost, "/recover", `{"shard":1,"accept_data_loss":true}`, http.StatusOK)
 	// A shard serves again only when the other one does, so the command that waits comes last.
-	s.invoke("recover --SHARD 0 --accept-data-loss --wait " + patience.String())
+	s.invoke("recover --shard 0 --accept-data-loss --wait " + patience.String())
 }

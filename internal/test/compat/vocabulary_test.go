@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/anodekv/anode/internal/base/deprecated"
 )
 
 // set is a set of names, or of things that a build offers.
@@ -55,13 +53,6 @@ func readTags(t *testing.T, b build) tags {
 		}
 	}
 	return all
-}
-
-// addDeprecated adds the fields that this tree writes and reads without a struct tag.
-func (all tags) addDeprecated() {
-	for _, n := range append(deprecated.Of(deprecated.Field), deprecated.Of(deprecated.RequestField)...) {
-		all.fields[n.Old] = true
-	}
 }
 
 // vocabulary is what a release says that it understands.

@@ -9,7 +9,7 @@
 //   - The SDK takes time, waiting and chance only from package env, for the same reason.
 //   - Functions are short, large types do not grow, and comments are at most 100 columns wide.
 //   - New code hides no statement in an if.
-//   - Only package feature has the numbers of levels, and only deprecated.go has aliases of them.
+//   - Only package feature has the numbers of levels, and they have no aliases.
 //   - Tests that the documentation names exist.
 //
 // Test files may import any package.

@@ -45,7 +45,6 @@ func TestTheTableRefuses(t *testing.T) {
 		{"./internal/base/wait", "./paxos/wire"},
 		{"./internal/access/login", "./txn"},
 		{"./txn", "./paxos/transport"},
-		{"./client", "./shard"},
 		{"./internal/attic", "fmt"},
 		{"./paxos/wire", "./txn"},
 		{"./paxos", "./txn"},

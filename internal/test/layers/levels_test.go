@@ -5,7 +5,6 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -47,9 +46,6 @@ func numbersALevel(spec *ast.ValueSpec) bool {
 // A level has one name, so that a search for it finds all code that depends on the level.
 func TestLevelsHaveNoAliases(t *testing.T) {
 	for _, name := range goFiles(t) {
-		if filepath.Base(name) == "deprecated.go" {
-			continue
-		}
 		for _, alias := range aliasesOfLevels(t, name, nil) {
 			t.Errorf("%v: %s is an alias of a feature level: use the name in package feature", fset.Position(alias.Pos()), alias)
 		}
@@ -62,7 +58,6 @@ func TestAliasesOfLevelsAreFound(t *testing.T) {
 		"var sums wire.Level = feature.Sums":           1,
 		"const a, sums = 1, uint32(feature.Sums)":      1,
 		"func f() { const sums = (feature.Sums) }":     1,
-		"const sums = twopc.SumsLevel":                 1,
 		"const before = feature.Sums - 1":              0,
 		"var old = startAt(feature.Sums)":              0,
 		"const kind = wire.KindLevel":                  0,
@@ -93,19 +88,14 @@ func aliasesOfLevels(t *testing.T, name string, source any) (aliases []*ast.Iden
 	return aliases
 }
 
-// namesALevel reports whether e is a level or a deprecated name of one, converted or not.
+// namesALevel reports whether e is a level, converted or not.
 func namesALevel(e ast.Expr) bool {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.CallExpr:
 		to := types.ExprString(e.Fun)
 		return len(e.Args) == 1 && (to == "wire.Level" || types.Universe.Lookup(to) != nil) && namesALevel(e.Args[0])
 	case *ast.SelectorExpr:
-		switch types.ExprString(e.X) {
-		case "feature":
-			return true
-		case "twopc", "participant", "coordinator":
-			return strings.HasSuffix(e.Sel.Name, "Level")
-		}
+		return types.ExprString(e.X) == "feature"
 	}
 	return false
 }

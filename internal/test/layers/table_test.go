@@ -83,9 +83,6 @@ type restriction struct {
 
 var restricted = []restriction{
 	{"./internal/test/mutant", []string{"./internal/test/..."}},
-	// These only forward to package txn/topology and txn/mvcc.
-	{"./shard", []string{"other modules"}},
-	{"./shard/mvcc", []string{"other modules"}},
 	{"./cmd/...", []string{"./cmd/..."}},
 	{"github.com/spf13/cobra/...", []string{"./cmd/..."}},
 	{"github.com/spf13/viper/...", []string{"./cmd/anode/internal/config"}},

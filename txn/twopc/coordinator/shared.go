@@ -87,13 +87,3 @@ func (c *Coordinator) MayMerge(now wire.Time, groups []wire.GroupID, work *txn.W
 		return !ok
 	})
 }
-
-// SetCallers has no effect.
-//
-// Deprecated: the times of calls decide about the fast path, and not their number.
-func (*Coordinator) SetCallers(int) {}
-
-// SetCommitDelay has no effect.
-//
-// Deprecated: a Commit waits for a later request only while callers wait, and for a fixed time.
-func (*Coordinator) SetCommitDelay(wire.Time, wire.Duration) {}

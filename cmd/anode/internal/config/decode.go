@@ -45,14 +45,7 @@ func (s *source) decode(out any, defaults map[string]any) {
 		if preset := defaults[key]; preset != nil {
 			v.Set(reflect.ValueOf(preset).Convert(field.Type))
 		}
-		n := s.lookUp(key, func(a, b *yaml.Node) bool {
-			x, y := reflect.New(field.Type), reflect.New(field.Type)
-			var both source
-			both.set(key, a, x.Interface())
-			both.set(key, b, y.Interface())
-			return both.err() == nil && reflect.DeepEqual(x.Interface(), y.Interface())
-		})
-		switch {
+		switch n := s.lookUp(key); {
 		case n == nil:
 		case !isNull(n):
 			s.set(key, n, v.Addr().Interface())

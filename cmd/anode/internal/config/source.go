@@ -15,7 +15,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/anodekv/anode/cmd/anode/internal/words"
-	"github.com/anodekv/anode/internal/base/deprecated"
 	"github.com/anodekv/anode/internal/base/input"
 )
 
@@ -143,8 +142,10 @@ func (s *source) mapping(n *yaml.Node, where string, known []string) (map[string
 		switch meant := words.Nearest(key, known); {
 		case values[key] != nil:
 			s.doubt("takes the one with capitals", "the key %s%q is set twice, with and without capitals: remove one", where, key)
-		case slices.Contains(known, key), where == "" && renamed(deprecated.ConfigKey, key) != "":
+		case slices.Contains(known, key):
 			values[key] = resolved(&value)
+		case where == "" && replacedKeys[key] != "":
+			s.add("unknown key %q: write %s", key, replacedKeys[key])
 		case dotted && slices.Contains(known, outer):
 			s.doubt("ignores it", "unknown key %s%q: keys have no points", where, key)
 		case key == "redis-password" || key == "requirepass":
@@ -160,15 +161,8 @@ func (s *source) mapping(n *yaml.Node, where string, known []string) (map[string
 	return values, nil
 }
 
-// renamed returns the name that replaces a deprecated one, or "".
-func renamed(kind deprecated.Kind, old string) string {
-	for _, n := range deprecated.Of(kind) {
-		if n.Old == old {
-			return n.New
-		}
-	}
-	return ""
-}
+// replacedKeys are refused, also as variables. Each has the key to write in its place.
+var replacedKeys = map[string]string{"groups": "placement", "doubt-bound": "transaction-timeout", "session-bound": "session-timeout"}
 
 // variableOf returns the name of the environment variable that overrides a key.
 func variableOf(key string) string {
@@ -188,15 +182,14 @@ func variable(name string) *yaml.Node {
 	return nil
 }
 
-// lookUp returns the value of a setting, or nil. same compares two values of it.
-func (s *source) lookUp(key string, same func(a, b *yaml.Node) bool) *yaml.Node {
+// lookUp returns the value of a setting, or nil.
+func (s *source) lookUp(key string) *yaml.Node {
 	if !s.layers.IsSet(key) { // by a flag
-		inFile := func(key string) *yaml.Node { return s.file[key] }
-		if name := s.eitherName(deprecated.ConfigKey, key, inFile, same); name != "" {
-			_ = s.layers.MergeConfigMap(map[string]any{key: s.file[name]}) // it never fails
+		if n := s.file[key]; n != nil {
+			_ = s.layers.MergeConfigMap(map[string]any{key: n}) // it never fails
 		}
-		if name := s.eitherName(deprecated.Variable, variableOf(key), variable, same); name != "" {
-			s.layers.MustBindEnv(key, name)
+		if variable(variableOf(key)) != nil {
+			s.layers.MustBindEnv(key, variableOf(key))
 		}
 	}
 	switch value := s.layers.Get(key).(type) {
@@ -208,40 +201,21 @@ func (s *source) lookUp(key string, same func(a, b *yaml.Node) bool) *yaml.Node 
 	return nil
 }
 
-// eitherName returns a name or the deprecated one that it replaces, whichever has a value, or "".
-func (s *source) eitherName(kind deprecated.Kind, name string, get func(string) *yaml.Node, same func(a, b *yaml.Node) bool) (used string) {
-	value := get(name)
-	if value != nil {
-		used = name
-	}
-	for _, n := range deprecated.Of(kind) {
-		if n.New != name || get(n.Old) == nil {
-			continue
-		}
-		const differ = "%s and %s are two names of one setting, and have different values: remove %[1]s, which is deprecated"
-		switch old := get(n.Old); {
-		case value == nil || same(old, value):
-			value, used = old, n.Old
-			s.warn("%s is deprecated: write %s", n.Old, n.New)
-		case kind == deprecated.Variable:
-			s.doubt("takes "+n.New, differ, n.Old, n.New)
-		default:
-			s.add(differ, n.Old, n.New)
-		}
-	}
-	return used
-}
-
 // otherVariables matches variables that are no settings. Kubernetes sets some for each service.
 var otherVariables = regexp.MustCompile(`^ANODE_(CONFIG|CLOCKS)$|_PORT($|_)|_SERVICE_`)
 
-// checkVariables warns of variables that look like a misspelled one of some keys. Other unknown
-// variables are no mistakes, because container runtimes set some.
+// checkVariables refuses the variables that one of some keys has replaced, and warns of those that
+// look misspelled. Other unknown variables are no mistakes, because container runtimes set some.
 func (s *source) checkVariables(keys []string) {
 	for _, entry := range slices.Sorted(slices.Values(os.Environ())) {
 		name, _, _ := strings.Cut(entry, "=")
 		rest, ours := strings.CutPrefix(name, "ANODE_")
-		if !ours || otherVariables.MatchString(name) || renamed(deprecated.Variable, name) != "" {
+		if !ours || otherVariables.MatchString(name) {
+			continue
+		}
+		key := replacedKeys[strings.ToLower(strings.ReplaceAll(rest, "_", "-"))]
+		if slices.Contains(keys, key) && variable(name) != nil {
+			s.add("unknown variable %s: write %s", name, variableOf(key))
 			continue
 		}
 		if meant := words.Nearest(strings.ToLower(rest), clientKeys()); slices.Contains(keys, meant) && variableOf(meant) != name {

@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 	"unicode/utf16"
 
 	"github.com/anodekv/anode/shard/server"
@@ -200,26 +199,19 @@ func TestADataDirectoryStaysWhereItIs(t *testing.T) {
 	}
 }
 
-func TestDeprecatedNames(t *testing.T) {
-	s := mustLoad(t, with("shards: 4", "groups: [[b]]\ndoubt-bound: 300ms\nsession-bound: 5m\nsession-timeout: 300s"))
-	if c := s.Server; c.RecoverAfter != 300*time.Millisecond || c.SessionTimeout != 5*time.Minute || c.Topology.Replicas(0) != 1 ||
-		len(s.Warnings) != 3 || s.Warnings[1] != "doubt-bound is deprecated: write transaction-timeout" {
-		t.Errorf("%+v", s)
-	}
-	if _, err := load(t, with("", "doubt-bound: 1s\ntransaction-timeout: 2s")); err == nil || !strings.Contains(err.Error(), "remove doubt-bound") {
-		t.Errorf("two values: %v", err)
-	}
-	if _, err := LoadClient(write(t, "anode.yaml", with("", "doubt-bound: 1s")), nil); err != nil {
-		t.Error(err)
-	}
-	t.Setenv("ANODE_DOUBT_BOUND", "3s")
-	s = mustLoad(t, with("", "transaction-timeout: 2s"))
-	if wantWarning(t, s, "write ANODE_TRANSACTION_TIMEOUT"); s.Server.RecoverAfter != 3*time.Second {
-		t.Errorf("%+v", s)
-	}
-	t.Setenv("ANODE_TRANSACTION_TIMEOUT", "4s")
-	if _, err := load(t, with("", "")); err == nil || !strings.Contains(err.Error(), "remove ANODE_DOUBT_BOUND") {
-		t.Errorf("two variables: %v", err)
+// A node that ignored one of these would run with a default in place of its value.
+func TestReplacedKeysAreRefused(t *testing.T) {
+	t.Chdir(t.TempDir())
+	ran(t, "data", 0)
+	for old, key := range replacedKeys {
+		if _, err := load(t, with("", old+": 1s")); err == nil || !strings.Contains(err.Error(), "write "+key) {
+			t.Errorf("%s: %v", old, err)
+		}
+		t.Setenv(variableOf(old), "1s")
+		if _, err := load(t, with("", "")); err == nil || !strings.Contains(err.Error(), "write "+variableOf(key)) {
+			t.Errorf("%s: %v", variableOf(old), err)
+		}
+		t.Setenv(variableOf(old), "")
 	}
 }
 

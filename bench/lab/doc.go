@@ -1,4 +1,0 @@
-// Package lab has the earlier names of package bench/lab/netns.
-//
-// Deprecated: Use github.com/anodekv/anode/bench/lab/netns.
-package lab
