@@ -3,7 +3,7 @@
 // (exchange.go, facts.go). [Core] has no clock, lock or I/O. Servers and the simulator both run it.
 //
 // A new gossiped fact needs no change here, because nodes exchange whole directories.
-// ARCHITECTURE.md has the steps, under "Changing the code".
+// docs/recipes.md has the steps.
 package gossip
 
 import (

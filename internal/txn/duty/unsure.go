@@ -13,7 +13,7 @@ import (
 // If a power cut takes one, the other participants abort, and whoever has read it here has half of
 // a transaction. Later writes may follow from it, so they are all unsure, too.
 //
-// docs/design/hot-keys.md says what a leader does about that.
+// docs/design/durability.md says what a leader does about that.
 type Unsure struct{ commits []unsureCommit }
 
 type unsureCommit struct {

@@ -18,8 +18,7 @@
 //     only a leader proposes;
 //   - add the type to the table decoders in command.go.
 //
-// For permissions, feature levels, snapshots and backups, see "Changing the code" in
-// ARCHITECTURE.md.
+// For permissions, feature levels, snapshots and backups, see docs/recipes.md.
 //
 // # Feature levels
 //
