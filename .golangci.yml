@@ -3,7 +3,7 @@
 version: "2"
 
 run:
-  build-tags: [compat, kernels]
+  build-tags: [compat, kernels, record]
 
 linters:
   default: none

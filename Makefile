@@ -80,7 +80,7 @@ docs: ## write the tables of docs/settings.md and docs/metrics.md from the code
 
 .PHONY: vet
 vet: ## run go vet
-	$(GO) vet -tags compat,kernels ./...
+	$(GO) vet -tags compat,kernels,record ./...
 
 SLOW_PACKAGES = $(shell grep -rl --include='*_test.go' '^func TestSlow' . | xargs dirname | sort -u)
 
@@ -95,6 +95,13 @@ commands: ## run the slow tests of the commands of anode and of Redis, and of th
 .PHONY: compat
 compat: $(APIDIFF_DIR)/apidiff ## check that programs and data of earlier releases work; needs root, ip and the history
 	APIDIFF=$< $(GO) test -count=1 -vet=off -tags compat -parallel $(TESTS_AT_ONCE) -timeout 30m ./internal/test/compat
+
+.PHONY: stored
+stored: ## write the stored data of the commit RELEASE as test files; needs GNU tar, user namespaces and the history
+	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(RELEASE) | tar -xC "$$source"; \
+	$(GO) build -C "$$source" ./cmd/anode; \
+	unshare --map-root-user --mount sh -c 'mount -t tmpfs tmpfs /dev/shm && exec "$$@"' sh \
+	  $(GO) test -count=1 -tags record -run TestRecord ./internal/test/stored -release $(RELEASE) -anode "$$source/anode"
 
 $(APIDIFF_DIR)/apidiff:
 	GOBIN=$(APIDIFF_DIR) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
