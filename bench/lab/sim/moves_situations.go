@@ -109,10 +109,12 @@ func (p Plan) operations() int {
 	return minOperations
 }
 
-// sessionTimeout returns the lifetime of sessions, and of shards without slots.
+// sessionTimeout returns the lifetime of sessions, and of shards without slots. A commit with
+// another shard can move the time of sessions by [participant.MaxAhead] at once. So the lifetime
+// must be longer than that and the idle time together, as every timeout is that a node accepts.
 func (p Plan) sessionTimeout() wire.Duration {
 	if p.Moves {
-		return sessionBound / 3
+		return sessionBound / 2
 	}
 	return cmp.Or(p.Settings.SessionTimeout, sessionBound)
 }
