@@ -14,16 +14,22 @@ type Batch struct {
 	// Reconfigure, if not empty, names the next members, see reconfigure.go. Such a batch has no
 	// commands.
 	Reconfigure []byte
+	// Backdated means that Proposed is when followers recorded the command, which a new leader has
+	// merged. Earlier entries can have later times, although no clock was set back.
+	Backdated bool
 }
 
 func (b *Batch) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(4, len(b.Reconfigure) > 0)
+	optional := c.StructWithOptional(4, len(b.Reconfigure) > 0, b.Backdated)
 	coder.Int(&c, &b.Proposed)
 	c.BytesList(&b.Commands)
 	c.Bool(&b.Stepped)
 	coder.Int(&c, &b.Shift)
 	if optional > 0 {
 		c.Bytes(&b.Reconfigure)
+	}
+	if optional > 1 {
+		c.Bool(&b.Backdated)
 	}
 	return c.End()
 }

@@ -3,6 +3,8 @@ package paxos
 import (
 	"cmp"
 	"math/bits"
+
+	"github.com/anodekv/anode/paxos/ir"
 )
 
 // A new epoch that begins with data. When more than f replicas have lost their state, a replica
@@ -233,16 +235,16 @@ func (all *copies) merge(source *Source) [][]byte {
 	if m.majority(all.holdsNone) {
 		return nil
 	}
-	votes, records := 0, [][][]byte(nil)
+	votes, records := 0, []ir.Vote(nil)
 	for _, r := range m.all() {
 		if held := all.of(r); held != (Copy{}) && r != m.leader(source.View) {
 			votes++
 			if held.View == source.View {
-				records = append(records, all.answer(r).Proposals)
+				records = append(records, ir.Vote{Commands: all.answer(r).Proposals})
 			}
 		}
 	}
-	return m.mergeRecords(records, votes)
+	return ir.CommandsOf(m.mergeRecords(records, votes))
 }
 
 // holdsNone reports whether another replica has said that it holds no copy.

@@ -146,6 +146,6 @@ func (m *members) bestFollowers(before func(a, b ReplicaID) bool) []ReplicaID {
 
 // mergeRecords returns the proposals that a fast quorum may have recorded, judged by the records
 // among some votes.
-func (m *members) mergeRecords(records [][][]byte, votes int) [][]byte {
+func (m *members) mergeRecords(records []ir.Vote, votes int) []ir.Merged {
 	return ir.Merge(records, votes, m.n)
 }

@@ -113,8 +113,9 @@ type ViewChange struct {
 	Wall       int64   // see [Echo]
 	Claims     []Claim // see [Suspect]
 	// Proposals are the commands that the sender has recorded in the view LastNormal, see
-	// proposals.go.
+	// proposals.go. Recorded has the time of each. Older members send no times.
 	Proposals [][]byte
+	Recorded  []int64
 }
 
 // NewView opens Header.View with a log that ends at Header.Op (StartView in VR).

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -29,7 +30,17 @@ func (c *Core) SetIdentify(identify func(command []byte) (ir.ID, bool)) {
 func (c *Core) Record(now Time, p ir.Proposal) bool {
 	c.agenda.openLog()
 	c.now = now
+	p.Time = c.level.recordedAt(c.clocks.wall(c.cfg.Self, now))
 	return c.records() && c.proposals.add(now, &c.log, p)
+}
+
+// recordedAt returns the time of a proposal that is recorded when the wall clock shows wall. It is
+// 0 while members may run a version that could not read it in the journal.
+func (l *groupLevel) recordedAt(wall int64) int64 {
+	if l.applied < feature.Gate {
+		return 0
+	}
+	return wall
 }
 
 // records reports whether this replica may claim to hold a proposal.
@@ -56,6 +67,7 @@ func (c *Core) RecordAcked(now Time, p ir.Proposal) {
 	case !c.offload.armed || c.status != Normal:
 		violated("the offload recorded a proposal without being armed, status %v", c.status)
 	default:
+		p.Time = c.level.recordedAt(c.clocks.wall(c.cfg.Self, now))
 		c.proposals.addAcked(now, &c.log, p)
 	}
 }
@@ -104,14 +116,14 @@ func (c *Core) appendMerged() {
 		return // an early reply needs an entry, and that is before the change
 	}
 	c.proposals.eachCommand(&c.log, c.log.base, func(_ ir.ID, command []byte) {
-		rest = slices.DeleteFunc(rest, func(p []byte) bool { return bytes.Equal(p, command) })
+		rest = slices.DeleteFunc(rest, func(m ir.Merged) bool { return bytes.Equal(m.Command, command) })
 	})
 	c.merged += uint64(len(rest))
-	proposed := max(c.Wall(c.now), c.clocks.ofVoters(c.change.votes[:], c.now))
-	for len(rest) > 0 {
-		n, size := c.cut(rest)
-		c.log.own(batchBody.Append(c.log.cut(size), &Batch{Proposed: proposed, Commands: rest[:n]}))
-		rest = rest[n:]
+	present := max(c.Wall(c.now), c.clocks.ofVoters(c.change.votes[:], c.now))
+	for _, m := range rest {
+		b := Batch{Proposed: min(m.Time, present), Backdated: m.Time < present, Commands: [][]byte{m.Command}}
+		_, size := c.cut(b.Commands)
+		c.log.own(batchBody.Append(c.log.cut(size), &b))
 	}
 }
 

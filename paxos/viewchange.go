@@ -1,6 +1,9 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"github.com/anodekv/anode/paxos/ir"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // View change (VR Revisited, section 4.2). Every replica that has promised the view announces it
 // ([Suspect]). A replica that has heard from f others votes with the state of its log
@@ -18,7 +21,7 @@ type change struct {
 	suspects [wire.MaxReplicas]View
 	votes    [wire.MaxReplicas]*vote
 	// merged are the recorded proposals that the new leader appends to the best log.
-	merged [][]byte
+	merged []ir.Merged
 	offer  offer
 	// resigned: the last leader has handed over, see handover.go. callOff: an operator has decided
 	// that a generation begins with this replica's log, see [Core.stranded].
@@ -28,7 +31,7 @@ type change struct {
 // vote is the content of a [ViewChange].
 type vote struct {
 	logEnd
-	proposals [][]byte
+	proposals ir.Vote
 }
 
 // logEnd describes the log of a voter.
@@ -73,8 +76,8 @@ func (ch *change) bestVote(m *members) (from ReplicaID, ok bool) {
 // merge returns the proposals that may have been decided early in the view of the best log.
 // Voters that were not in this view have recorded none in it. What was decided in earlier views is
 // in the log.
-func (ch *change) merge(m *members, best View) [][]byte {
-	votes, records := 0, [][][]byte(nil)
+func (ch *change) merge(m *members, best View) []ir.Merged {
+	votes, records := 0, []ir.Vote(nil)
 	for _, v := range ch.votes {
 		if v == nil {
 			continue
@@ -204,13 +207,16 @@ func (c *Core) tryVote() {
 // that the replica or its offload has ever acknowledged, because the offload was fenced and drained
 // before the view was promised.
 func (c *Core) sendVote() {
-	to, proposals := c.members.leader(c.promised), c.proposals.recorded().Commands()
+	to, proposals := c.members.leader(c.promised), c.proposals.recorded().Vote()
 	if to == c.cfg.Self {
 		c.change.votes[to] = &vote{logEnd{c.promised, c.lastNormal, c.log.last(), c.log.chosen}, proposals}
 		c.tryTakeOver()
 		return
 	}
-	body := viewChangeBody.Append(nil, &ViewChange{c.lastNormal, c.vector, c.clocks.wall(c.cfg.Self, c.now), c.claims[:c.members.size()], proposals})
+	body := viewChangeBody.Append(nil, &ViewChange{
+		LastNormal: c.lastNormal, Vector: c.vector, Wall: c.clocks.wall(c.cfg.Self, c.now), Claims: c.claims[:c.members.size()],
+		Proposals: proposals.Commands, Recorded: proposals.Times,
+	})
 	c.tell(to, wire.KindViewChange, body)
 }
 
@@ -228,7 +234,7 @@ func (c *Core) stepViewChange(m *Message, vc *ViewChange) {
 		return
 	}
 	c.clocks.learn(m.Sender, vc.Wall, c.now)
-	v := vote{logEnd{m.View, vc.LastNormal, m.Op, m.Chosen}, vc.Proposals}
+	v := vote{logEnd{m.View, vc.LastNormal, m.Op, m.Chosen}, ir.Vote{Commands: vc.Proposals, Times: vc.Recorded}}
 	if old := c.change.votes[m.Sender]; old != nil && old.logEnd == v.logEnd {
 		c.ignore(IgnoredDuplicate)
 	}

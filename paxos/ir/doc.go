@@ -10,7 +10,11 @@
 // If the leader fails, its entry may be lost. But of any f+1 replicas at least ceil(f/2)+1 have the
 // entry or the proposal. So the next leader appends every proposal that so many votes contain. Two
 // that conflict cannot both be in so many, because some follower would have recorded both. Hence
-// their order does not matter.
+// their order does not matter for their results.
+//
+// The timestamp that the failed leader has given to the entry is lost with it. The client may have
+// begun further transactions since, at other groups. So the next leader does not take the present
+// time for a merged proposal, but the time at which the followers have recorded it.
 //
 // The package is pure.
 package ir

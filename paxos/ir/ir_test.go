@@ -103,11 +103,11 @@ func TestMergeKeepsWhatIsDecided(t *testing.T) {
 			}
 		}
 		voters := rapid.Permutation(indices(n-1)).Draw(t, "voters")[:rapid.IntRange(wire.Majority(n), n-1).Draw(t, "votes")]
-		var records [][][]byte
+		var records []Vote
 		for _, v := range voters {
-			records = append(records, followers[v].Commands())
+			records = append(records, followers[v].Vote())
 		}
-		merged := Merge(records, len(voters), n)
+		merged := CommandsOf(Merge(records, len(voters), n))
 		var cells []wire.Cell
 		for _, command := range merged {
 			for _, c := range proposals[command[0]].Cells {
@@ -123,6 +123,32 @@ func TestMergeKeepsWhatIsDecided(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A merged proposal gets the time by which enough voters had it. One wrong clock does not make that
+// earlier, and a voter outside the fast quorum does not make it later.
+func TestTimesOfMergedProposals(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		n     int
+		times []int64
+		want  int64
+	}{
+		{"equal clocks", 3, []int64{101, 100}, 101},
+		{"a clock is behind", 3, []int64{100, 1}, 100},
+		{"a late voter", 5, []int64{900, 100, 101}, 101},
+		{"an older voter", 3, []int64{100, 0}, Undated},
+	} {
+		var records []Vote
+		for _, at := range c.times {
+			records = append(records, Vote{Commands: [][]byte{{2}, {1}}, Times: []int64{at, at / 2}})
+		}
+		merged := Merge(records, len(records), c.n)
+		at := slices.IndexFunc(merged, func(m Merged) bool { return m.Command[0] == 2 })
+		if len(merged) != 2 || merged[at].Time != c.want || merged[0].Time > merged[1].Time {
+			t.Errorf("%s: %v, want the time %d", c.name, merged, c.want)
+		}
+	}
 }
 
 func indices(n int) []int {

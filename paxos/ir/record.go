@@ -23,6 +23,8 @@ type Proposal struct {
 	// Cells are the hashes of its ID and of its keys. A proposal without cells conflicts with every
 	// other one. A replica that restarts no longer knows them.
 	Cells []wire.Cell
+	// Time is what the follower's wall clock showed when it recorded the proposal, or 0.
+	Time int64
 }
 
 // Record is the proposal record of one follower: the proposals that it has recorded and that its
@@ -168,4 +170,13 @@ func (r *Record) Commands() (all [][]byte) {
 		all = append(all, r.list[i].Command)
 	}
 	return all
+}
+
+// Vote returns the record as a part of a vote.
+func (r *Record) Vote() Vote {
+	v := Vote{Commands: r.Commands()}
+	for i := range r.list {
+		v.Times = append(v.Times, r.list[i].Time)
+	}
+	return v
 }

@@ -78,7 +78,7 @@ func (e *End) search(path string, number uint64) (torn error) {
 func lastEntry(b []byte) (op wire.Op, proposed int64) {
 	for len(b) >= recordHead {
 		kind := b[0]
-		if kind < entryRecord || kind > continuedRecord {
+		if kind < entryRecord || kind > datedRecord {
 			return 0, 0
 		}
 		size := min(recordHead+int(le.Uint32(b[1:])), len(b))

@@ -50,8 +50,7 @@ func (j *Journal) replayPinned(number uint64, d *disk, r *replay) {
 	}
 	d.cut(r)
 	for _, p := range records.Proposals {
-		head := headOfID(proposalRecord, p.ID, p.Command)
-		d.feed(r, append(head[:], p.Command...))
+		d.feed(r, append(appendProposalHead(nil, proposalRecord, &p), p.Command...))
 	}
 	for i := range records.Entries {
 		e := &records.Entries[i]

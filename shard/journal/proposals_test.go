@@ -3,6 +3,7 @@ package journal
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"testing"
 
 	"github.com/anodekv/anode/paxos"
@@ -48,6 +49,21 @@ func findProposals(t *testing.T) string {
 		h.enter(h.chosen, 2, 100, paxos.Continued)
 	}
 	return ""
+}
+
+func TestAProposalKeepsItsTime(t *testing.T) {
+	h, dated := newHost(t, true), proposal(2)
+	dated.Time = 1234
+	h.enter(0, 0, 0, paxos.Empty)
+	h.append(&paxos.JournalRecords{Proposals: []ir.Proposal{proposal(1), dated, proposal(3)}})
+	h.Abandon()
+	saved, _, err := h.open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := []ir.Proposal{proposal(1), dated, proposal(3)}; !reflect.DeepEqual(saved.Proposals, want) {
+		t.Errorf("found %v, want %v", saved.Proposals, want)
+	}
 }
 
 // After a power cut, the proposals are found that were on the disk.

@@ -29,6 +29,8 @@ const (
 	settledRecord
 	// continuedRecord has more of the body of the last staged entry, which is larger than the ring.
 	continuedRecord
+	// datedRecord is a proposalRecord with the time of the proposal between its ID and its command.
+	datedRecord
 )
 
 const (
@@ -36,6 +38,7 @@ const (
 	entryHead  = recordHead + 8 + 8
 	enterSize  = recordHead + 4*8 + 1
 	idSize     = 2 * 8
+	timeSize   = 8
 )
 
 var (
@@ -59,6 +62,9 @@ func proposalsSize(r *paxos.JournalRecords) int {
 	n := (len(r.Proposals) + len(r.Settled)) * (recordHead + idSize)
 	for i := range r.Proposals {
 		n += len(r.Proposals[i].Command)
+		if r.Proposals[i].Time != 0 {
+			n += timeSize
+		}
 	}
 	return n
 }
@@ -79,37 +85,47 @@ func (r *ring) put(at uint64, records *paxos.JournalRecords) uint64 {
 }
 
 func (r *ring) putProposals(at uint64, records *paxos.JournalRecords) uint64 {
-	for _, p := range records.Proposals {
-		at = r.putID(at, proposalRecord, p.ID, p.Command)
+	for i := range records.Proposals {
+		at = r.putProposal(at, proposalRecord, &records.Proposals[i])
 	}
 	for _, id := range records.Settled {
-		at = r.putID(at, settledRecord, id, nil)
+		at = r.putProposal(at, settledRecord, &ir.Proposal{ID: id})
 	}
 	return at
 }
 
-// headOfID returns the beginning of a record about a proposal, which the command follows.
-func headOfID(kind byte, id ir.ID, command []byte) (b [recordHead + idSize]byte) {
-	b[0] = kind
-	le.PutUint32(b[1:], uint32(idSize+len(command)))
-	le.PutUint64(b[recordHead:], id.Client)
-	le.PutUint64(b[recordHead+8:], id.Seq)
-	return b
+// appendProposalHead appends the beginning of a record about a proposal, which the command follows.
+func appendProposalHead(dst []byte, kind byte, p *ir.Proposal) []byte {
+	size := idSize + len(p.Command)
+	if p.Time != 0 {
+		kind, size = datedRecord, size+timeSize
+	}
+	dst = le.AppendUint32(append(dst, kind), uint32(size))
+	dst = le.AppendUint64(le.AppendUint64(dst, p.ID.Client), p.ID.Seq)
+	if p.Time != 0 {
+		dst = le.AppendUint64(dst, uint64(p.Time))
+	}
+	return dst
 }
 
-func (r *ring) putID(at uint64, kind byte, id ir.ID, command []byte) uint64 {
-	b := headOfID(kind, id, command)
-	r.write(at, b[:])
-	r.write(at+uint64(len(b)), command)
-	return at + uint64(len(b)+len(command))
+func (r *ring) putProposal(at uint64, kind byte, p *ir.Proposal) uint64 {
+	var room [recordHead + idSize + timeSize]byte
+	head := appendProposalHead(room[:0], kind, p)
+	r.write(at, head)
+	r.write(at+uint64(len(head)), p.Command)
+	return at + uint64(len(head)+len(p.Command))
 }
 
 // parseProposal returns the proposal of a record. Its command is a part of b.
-func parseProposal(b []byte) (p ir.Proposal, err error) {
-	if len(b) < idSize {
+func parseProposal(kind byte, b []byte) (p ir.Proposal, err error) {
+	if len(b) < idSize || kind == datedRecord && len(b) < idSize+timeSize {
 		return p, errBadRecord
 	}
-	return ir.Proposal{ID: ir.ID{Client: le.Uint64(b), Seq: le.Uint64(b[8:])}, Command: b[idSize:]}, nil
+	p = ir.Proposal{ID: ir.ID{Client: le.Uint64(b), Seq: le.Uint64(b[8:])}, Command: b[idSize:]}
+	if kind == datedRecord {
+		p.Time, p.Command = int64(le.Uint64(p.Command)), p.Command[timeSize:]
+	}
+	return p, nil
 }
 
 // headOf returns the beginning of an entry's record, which the body follows.

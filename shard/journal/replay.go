@@ -134,13 +134,13 @@ func (r *replay) record(kind byte, b []byte) error {
 		r.staged = nil
 		r.index.enter(&e)
 		return r.enter(e, entries, chosen)
-	case proposalRecord, settledRecord:
-		p, err := parseProposal(b)
+	case proposalRecord, datedRecord, settledRecord:
+		p, err := parseProposal(kind, b)
 		if err != nil || r.detached {
 			return err
 		}
 		r.saved.Proposals = slices.DeleteFunc(r.saved.Proposals, func(o ir.Proposal) bool { return o.ID == p.ID })
-		if p.Command = bytes.Clone(p.Command); kind == proposalRecord {
+		if p.Command = bytes.Clone(p.Command); kind != settledRecord {
 			r.saved.Proposals = append(r.saved.Proposals, p)
 		}
 		return nil

@@ -81,10 +81,15 @@ func (c *steadyClock) follow(now wire.Time, core *paxos.Core, state *participant
 
 // applyBatch applies an entry to a state.
 func applyBatch(s *participant.State, op wire.Op, b *paxos.Batch, decoded []participant.Command) []participant.Result {
+	proposed := txn.Timestamp(b.Proposed)
 	if b.Stepped {
-		s.Step(txn.Timestamp(b.Proposed), txn.Timestamp(b.Shift))
+		s.Step(proposed, txn.Timestamp(b.Shift))
 	}
-	return s.Apply(op, txn.Timestamp(b.Proposed), b.Commands, decoded)
+	if b.Backdated { // an earlier time would count as a step of the wall clocks
+		last, shift := s.Steady()
+		proposed = max(proposed, last+shift)
+	}
+	return s.Apply(op, proposed, b.Commands, decoded)
 }
 
 // ClockAhead returns the shard's clock, and by how much it is ahead of the group's wall clocks. A

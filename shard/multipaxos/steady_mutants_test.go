@@ -15,4 +15,5 @@ func TestMutantsOfTheSteadyClock(t *testing.T) {
 	mutant.Catch(t, "delay-is-undone", "a group with delays", func() string { return delayTakenForAStep(t) })
 	mutant.Catch(t, "sweep-by-own-clock", "a group with delays", func() string { return sweptBehindAQueue(t) })
 	mutant.Catch(t, "kept-ttl-is-time-of-day", "a group whose clocks step", func() string { return keptByWrites(t) })
+	mutant.Catch(t, "backdated-is-a-step", "a group that merges", func() string { return mergesAnOldProposal(t) })
 }

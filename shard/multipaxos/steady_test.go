@@ -143,6 +143,38 @@ func TestATimeToLiveOutlastsTheLeader(t *testing.T) {
 	}
 }
 
+// mergesAnOldProposal lets a new leader merge a proposal that seems much older than the log.
+func mergesAnOldProposal(tb testing.TB) string {
+	c := newClocked(tb)
+	c.lock("before")
+	var s txn.SessionReply
+	if err := txn.SessionReplyBody.Decode(c.request(wire.KindOpenSession, wire.AppendValue(nil, &txn.OpenSession{Client: 2, First: 1})), &s); err != nil {
+		tb.Fatal(err)
+	}
+	c.pass(wire.Second)
+	leader, proposal := c.leader(), c.proposal(s.Session)
+	c.set(-10*minute, 0, 1, 2)
+	c.proofSkew = -10 * minute
+	for _, m := range c.members {
+		if m != leader {
+			c.step(m, c.datagram(clientAddr, c.client(wire.KindPropose, proposal.Append(nil)), c.keys.Client))
+		}
+	}
+	c.set(0)
+	c.restart(leader)
+	c.pass(ttl)
+	if merged := c.leader().engine.State().Merged; merged != 1 {
+		tb.Fatalf("the new leader has merged %d proposals", merged)
+	}
+	return c.wrong
+}
+
+func TestAnOldProposalIsNoStep(t *testing.T) {
+	if why := mergesAnOldProposal(t); why != "" {
+		t.Error(why)
+	}
+}
+
 // keptByWrites changes keys with a time to live while the clocks are ahead.
 func keptByWrites(tb testing.TB) string {
 	c := newClocked(tb)

@@ -2,11 +2,14 @@ package sim
 
 import (
 	"math/rand"
+	"slices"
 
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/bench/workloads"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/mvcc"
 )
 
@@ -70,10 +73,27 @@ type writer struct {
 	*attempt
 	// merges is how many proposals new leaders had merged before it was sent.
 	merges int
+	// dated says that a merge would give it a time during its call.
+	dated bool
 }
 
-// checkOrder fails the run if a commit comes after one that its client has begun later. That can
-// happen if a new leader has merged the proposal of the first one.
+func newWriter(c *cluster, a *attempt) writer {
+	return writer{attempt: a, merges: c.situations[earlyMerged], dated: datesProposals(c)}
+}
+
+// datesProposals reports whether followers note the true time when they record a proposal. A kernel
+// notes none, and with AwaitSync records no proposals.
+func datesProposals(c *cluster) bool {
+	if !equalClocks.holds(c) || !c.plan.AwaitSync && c.plan.Kernel.Offloads&replica.OffloadAck != 0 {
+		return false
+	}
+	return !slices.ContainsFunc(slices.Concat(c.groups...), func(s *hosted) bool {
+		return s != nil && s.engine != nil && s.engine.Participant().Level() < feature.Gate
+	})
+}
+
+// checkOrder fails the run if a commit comes after one that its client has begun later. If a new
+// leader has merged the proposal of the first one, the order needs equal clocks.
 func (w *watcher) checkOrder(commit *client.Commit) {
 	c := w.s.c
 	for _, change := range commit.Changes {
@@ -82,7 +102,8 @@ func (w *watcher) checkOrder(commit *client.Commit) {
 			continue
 		}
 		p := x.of.process
-		if x.txn.Outcome == check.Committed && x.merges == c.situations[earlyMerged] {
+		dated := x.dated && equalClocks.holds(c)
+		if x.txn.Outcome == check.Committed && (dated || x.merges == c.situations[earlyMerged]) {
 			if c.plan.Early {
 				c.situations[watchedInTurn]++
 			}

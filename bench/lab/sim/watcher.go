@@ -246,7 +246,7 @@ func (w *watcher) expectWhole(a *attempt) {
 	for _, op := range a.txn.Ops {
 		if w != nil && op.Kind == check.KindWrite && tokenOf(op.Value) != "" {
 			w.sizes[op.Value] = a.changes()
-			w.writers[op.Value] = writer{a, w.s.c.situations[earlyMerged]}
+			w.writers[op.Value] = newWriter(w.s.c, a)
 		}
 	}
 }

@@ -58,7 +58,8 @@ const (
 	HotKeys wire.Level = 16
 	// Withdraw lets a client withdraw a vote until transaction recovery has made it binding.
 	Withdraw wire.Level = 17
-	// Gate lets a restore close a shard to other clients.
+	// Gate lets a restore close a shard to other clients. Followers note when they record a
+	// proposal, and a new leader merges it with that time.
 	Gate wire.Level = 18
 
 	// Newest is the newest level that this version of the program knows.
