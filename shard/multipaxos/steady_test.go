@@ -157,6 +157,7 @@ func mergesAnOldProposal(tb testing.TB) string {
 	c.proofSkew = -10 * minute
 	for _, m := range c.members {
 		if m != leader {
+			c.step(m) // it reads its clock
 			c.step(m, c.datagram(clientAddr, c.client(wire.KindPropose, proposal.Append(nil)), c.keys.Client))
 		}
 	}
@@ -165,6 +166,9 @@ func mergesAnOldProposal(tb testing.TB) string {
 	c.pass(ttl)
 	if merged := c.leader().engine.State().Merged; merged != 1 {
 		tb.Fatalf("the new leader has merged %d proposals", merged)
+	}
+	if _, shift := c.leader().engine.Participant().Steady(); shift != 0 {
+		return fmt.Sprintf("the log has a step of %d s", wire.Duration(shift)/wire.Second)
 	}
 	return c.wrong
 }
