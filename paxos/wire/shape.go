@@ -3,6 +3,7 @@ package wire
 import (
 	"encoding"
 	"reflect"
+	"strings"
 	"sync"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
@@ -83,12 +84,12 @@ func newShape(t reflect.Type, depth int) *shape {
 }
 
 // plainFields returns the shapes of a struct's exported fields. plain is false if the library has
-// special rules for the struct: embedded structs and tags.
+// special rules for the struct: embedded structs, and tags other than a name for JSON.
 func plainFields(t reflect.Type, depth int) (fields []*shape, plain bool) {
 	for f := range t.Fields() {
 		_, tagged := f.Tag.Lookup("codec")
-		_, jsonTagged := f.Tag.Lookup("json")
-		if f.Anonymous || tagged || jsonTagged || f.Name == "_struct" {
+		name := f.Tag.Get("json")
+		if f.Anonymous || tagged || name == "-" || strings.Contains(name, ",") || f.Name == "_struct" {
 			return nil, false
 		}
 		if f.IsExported() {

@@ -205,3 +205,14 @@ func TestDefiningAKindTwicePanics(t *testing.T) {
 	Define[inner](kind)
 	Define[inner](kind)
 }
+
+// A body can also be stored as JSON. The names for that must not switch the check of its shape off.
+func TestNamesForJSONKeepTheShape(t *testing.T) {
+	var named struct {
+		A int `json:"a"`
+	}
+	const asMap = "\x81\xa1a\x01"
+	if err := DecodeValue([]byte(asMap), &named); !errors.Is(err, ErrBody) {
+		t.Errorf("a map is read as %+v: %v", named, err)
+	}
+}

@@ -16,15 +16,18 @@ import (
 
 // home says where the journal of a ring is.
 type home struct {
-	Dir string
+	Dir string `json:"Dir"`
 	// Parents are the directories above Dir, beginning with the nearest one. If Dir is missing,
 	// they tell whether it was deleted, or is on a disk that is not mounted, or in another
 	// container.
-	Parents []directory
+	Parents []directory `json:"Parents"`
 }
 
 // directory identifies a directory while the host runs, as the ring exists no longer.
-type directory struct{ Device, Inode uint64 }
+type directory struct {
+	Device uint64 `json:"Device"`
+	Inode  uint64 `json:"Inode"`
+}
 
 const (
 	// homeAt and homeBytes are the place of the home in the first block of a ring: the length of

@@ -22,9 +22,11 @@ const lookEvery = 20 * wire.Millisecond
 // clockError describes wrong clocks. From Since on, by the true boot-time clock, the wall clock is
 // ahead by Wall and the boot-time clock by Boot. Both gain by their drifts, in parts per million.
 type clockError struct {
-	Since                wire.Time
-	Wall, Boot           int64
-	WallDrift, BootDrift int64
+	Since     wire.Time `json:"Since"`
+	Wall      int64     `json:"Wall"`
+	Boot      int64     `json:"Boot"`
+	WallDrift int64     `json:"WallDrift"`
+	BootDrift int64     `json:"BootDrift"`
 }
 
 var (

@@ -33,43 +33,46 @@ const (
 // Config configures a lab.
 type Config struct {
 	// Name identifies the lab. Several labs can exist at the same time.
-	Name string
+	Name string `json:"Name"`
 	// Replicas is the number of replicas of each shard. Nodes is the number of nodes; 0 is one for
 	// each replica, each with a replica of every shard.
-	Replicas, Shards, Nodes int
-	Offload                 offload.Mode
+	Replicas int          `json:"Replicas"`
+	Shards   int          `json:"Shards"`
+	Nodes    int          `json:"Nodes"`
+	Offload  offload.Mode `json:"Offload"`
 	// Durability is the setting of the nodes; the zero value is Memory.
-	Durability server.Durability
+	Durability server.Durability `json:"Durability"`
 	// Encryption is the setting of the nodes.
-	Encryption wire.Encryption
+	Encryption wire.Encryption `json:"Encryption"`
 	// BatchCommands is the maximum number of commands per log entry; 0 is no limit. With 1 nothing
 	// is batched: the nodes stay at a feature level without merged transactions and silent entries.
-	BatchCommands int
+	BatchCommands int `json:"BatchCommands"`
 	// Settings has additional keys of the nodes' configuration file, for example "lease": "0s".
-	Settings map[string]string
+	Settings map[string]string `json:"Settings"`
 	// DataDir has a data directory for each node. By default they are among the lab's files, which
 	// are in memory.
-	DataDir string
+	DataDir string `json:"DataDir"`
 	// Program is the path of the anode binary. The lab keeps a copy for restarts.
-	Program string
+	Program string `json:"Program"`
 	// Flags and Env are added to the command line and to the environment of the nodes.
-	Flags, Env []string
+	Flags []string `json:"Flags"`
+	Env   []string `json:"Env"`
 	// Here uses this process's network namespace for the clients. No other process may use it, see
 	// [Isolate].
-	Here bool
+	Here bool `json:"Here"`
 	// Loopback puts all nodes and clients into one namespace, on its loopback. Partitions are
 	// impossible there.
-	Loopback bool
+	Loopback bool `json:"Loopback"`
 	// Owned labs belong to this process. If it ends without removing them, the next lab does.
-	Owned bool
+	Owned bool `json:"Owned"`
 	// Network connects the nodes and the clients.
-	Network Network
+	Network Network `json:"Network"`
 	// Spares is the number of additional hosts, on which nodes can join later.
-	Spares int
+	Spares int `json:"Spares"`
 	// Single gives each shard only one replica. Replicas then only sets the default of Nodes.
-	Single bool
+	Single bool `json:"Single"`
 	// Zones are given to the nodes in turn.
-	Zones []string
+	Zones []string `json:"Zones"`
 }
 
 // Lab is a running cluster. It is safe for concurrent use.

@@ -25,9 +25,11 @@ type clocks struct {
 
 // clockError is the format that shard/replica reads.
 type clockError struct {
-	Since                int64
-	Wall, Boot           int64
-	WallDrift, BootDrift int64
+	Since     int64 `json:"Since"`
+	Wall      int64 `json:"Wall"`
+	Boot      int64 `json:"Boot"`
+	WallDrift int64 `json:"WallDrift"`
+	BootDrift int64 `json:"BootDrift"`
 }
 
 func newClocks(dir string) *clocks { return &clocks{dir: dir, wrong: map[int]*clockError{}} }

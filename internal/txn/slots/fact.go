@@ -11,22 +11,22 @@ import (
 // Fact says which slots a shard owns. Its leader publishes it when it is on the disks of the shard.
 // It is encoded as an array. New fields go at the end.
 type Fact struct {
-	Shard wire.GroupID
+	Shard wire.GroupID `json:"Shard"`
 	// Version is the ownership version: the op that last changed the slots, or 0.
-	Version wire.Op
-	Slots   Set
+	Version wire.Op `json:"Version"`
+	Slots   Set     `json:"Slots"`
 	// Changed is a commit time. At all later times the shard has owned exactly these slots.
-	Changed int64
+	Changed int64 `json:"Changed"`
 	// Sources are the shards from which it has taken slots.
-	Sources []Source
+	Sources []Source `json:"Sources"`
 	// Removed: the shard is gone for ever.
-	Removed bool
+	Removed bool `json:"Removed"`
 }
 
 // Source is a shard that has given slots to another, and its version after the last such move.
 type Source struct {
-	Shard   wire.GroupID
-	Version wire.Op
+	Shard   wire.GroupID `json:"Shard"`
+	Version wire.Op      `json:"Version"`
 }
 
 // Took reports whether the shard has taken the slots of a move, which is named by its source and

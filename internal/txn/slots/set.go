@@ -14,7 +14,10 @@ import (
 )
 
 // Range is the slots From <= s < To.
-type Range struct{ From, To uint32 }
+type Range struct {
+	From uint32 `json:"From"`
+	To   uint32 `json:"To"`
+}
 
 // Set is a set of slots. Its ranges ascend, are not empty, and do not touch. The empty set is nil.
 // No function changes a set, so copies share it.

@@ -15,10 +15,11 @@ import (
 type holding struct {
 	slots.Fact
 	// Offered are the slots of the outgoing move, which has the number Move.
-	Offered          slots.Set
-	Move             wire.Op
-	Target           wire.GroupID
-	Released, Unsure bool
+	Offered  slots.Set    `json:"Offered"`
+	Move     wire.Op      `json:"Move"`
+	Target   wire.GroupID `json:"Target"`
+	Released bool         `json:"Released"`
+	Unsure   bool         `json:"Unsure"`
 }
 
 func holdingOf(g wire.GroupID, head *participant.Staging) holding {

@@ -20,10 +20,10 @@ const indexFile = "index-1"
 // again, so it may be missing, outdated or damaged.
 type index struct {
 	// Sizes are those of the segments that were read, by their positions.
-	Sizes map[uint64]int64
-	Runs  []*run
+	Sizes map[uint64]int64 `json:"Sizes"`
+	Runs  []*run           `json:"Runs"`
 	// Unloadable has the errors of the checkpoints that were read beyond their heads, and failed.
-	Unloadable map[uint64]string
+	Unloadable map[uint64]string `json:"Unloadable"`
 }
 
 // maxIndexBytes bounds the file. Without it, the journal is read again.

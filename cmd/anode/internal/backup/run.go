@@ -16,23 +16,28 @@ import (
 type run struct {
 	// First and Last are positions in the stream. Damage says why the run ends, if files are to
 	// blame.
-	First, Last uint64
-	Damage      string
+	First  uint64 `json:"First"`
+	Last   uint64 `json:"Last"`
+	Damage string `json:"Damage"`
 	// Pieces are in the order of time. Their times are never too late.
-	Pieces []piece
-	Votes  votes
+	Pieces []piece `json:"Pieces"`
+	Votes  votes   `json:"Votes"`
 	// Inherited means that Votes began with those of the first checkpoint. It is not set if that
 	// could not be loaded, or in the index of an earlier version.
-	Inherited bool
+	Inherited bool `json:"Inherited"`
 	// End, Wall and Undated are those of [span]. Moment is the time of day of the last moment.
-	End, Wall, Undated, Moment txn.Timestamp
+	End     txn.Timestamp `json:"End"`
+	Wall    txn.Timestamp `json:"Wall"`
+	Undated txn.Timestamp `json:"Undated"`
+	Moment  txn.Timestamp `json:"Moment"`
 }
 
 // piece is a time in which a shard's slots stay the same. From and To belong to it.
 type piece struct {
-	From, To   txn.Timestamp
-	Generation wire.Generation
-	Holding    holding
+	From       txn.Timestamp   `json:"From"`
+	To         txn.Timestamp   `json:"To"`
+	Generation wire.Generation `json:"Generation"`
+	Holding    holding         `json:"Holding"`
 }
 
 // clip returns the parts of pieces from one time to another.

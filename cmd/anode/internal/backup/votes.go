@@ -19,12 +19,12 @@ const SettleTime = time.Second
 type votes map[txn.ClientID][]vote
 
 type vote struct {
-	Seq  uint64
-	Time txn.Timestamp
+	Seq  uint64        `json:"Seq"`
+	Time txn.Timestamp `json:"Time"`
 	// Moment: the transaction is empty, as that of a snapshot read.
-	Moment bool
+	Moment bool `json:"Moment"`
 	// Served is the time of day of the first moment after the vote, or 0.
-	Served txn.Timestamp
+	Served txn.Timestamp `json:"Served"`
 }
 
 func (all votes) remove(client txn.ClientID, ended func(vote) bool) {
