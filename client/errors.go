@@ -88,7 +88,7 @@ type Error struct {
 	// Shard is the shard where the operation failed, or -1 if it is not known.
 	Shard int64
 	// Txn identifies the transaction if it was sent. Pass it to [Client.Outcome].
-	Txn txn.ID
+	Txn TxnID
 	// Attempts is the number of attempts.
 	Attempts int
 	// Kind is one of the errors above, or the error of a cancelled context.

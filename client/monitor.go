@@ -58,7 +58,7 @@ type monitored struct {
 
 // ClusterStatus is the answer of [Monitor.Status].
 type ClusterStatus struct {
-	Topology topology.Topology
+	Topology Topology
 	Nodes    []NodeStatus // as in the topology
 }
 

@@ -43,7 +43,7 @@ var errForgotten = errors.New("no longer known: it ended, one way or the other; 
 // Outcome can also be called for a transaction of another client, for instance after a crash. It
 // then ends the transaction: if a shard has not prepared it yet, it is aborted. Only the same user
 // or an admin may ask. Other users get an error that is [ErrDenied] and [ErrOutcomeUnknown].
-func (c *Client) Outcome(ctx context.Context, id txn.ID) (Outcome, error) {
+func (c *Client) Outcome(ctx context.Context, id TxnID) (Outcome, error) {
 	if id == (txn.ID{}) {
 		return Pending, newError("outcome", "", ErrInvalid, errors.New("the ID is empty: take it from Error.Txn of an unknown outcome"))
 	}

@@ -26,7 +26,11 @@ const (
 )
 
 // Option is an option of [Start].
-type Option func(*local.Config)
+type Option func(*Config)
+
+// Config is what an [Option] changes. Its fields belong to the server, and may change with any
+// release. Use the options of this package.
+type Config = local.Config
 
 // Nodes sets the number of nodes: 1, or 3 to 9. The default is 3. Each shard has replicas on three
 // of them.

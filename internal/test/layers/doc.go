@@ -10,6 +10,7 @@
 //   - Functions are short, large types do not grow, and comments are at most 100 columns wide.
 //   - New code hides no statement in an if.
 //   - Only package feature has the numbers of levels, and they have no aliases.
+//   - The public packages have a name for each type in their signatures.
 //   - Tests that the documentation names exist.
 //
 // Test files may import any package.
