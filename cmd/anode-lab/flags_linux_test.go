@@ -9,13 +9,12 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/sim"
 	"github.com/anodekv/anode/bench/lab/torture"
-	"github.com/anodekv/anode/cmd/internal/flagvalue"
 )
 
 func TestItemsOfListsKeepTheirSpaces(t *testing.T) {
 	root := &cobra.Command{}
 	root.AddCommand(append(labCommands(), simCommand())...)
-	flagvalue.Wrap(root)
+	readDecimals(root)
 	for _, c := range []struct {
 		command, flag string
 		want          []string

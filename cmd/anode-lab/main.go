@@ -6,8 +6,6 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
-
-	"github.com/anodekv/anode/cmd/internal/flagvalue"
 )
 
 func main() {
@@ -18,7 +16,7 @@ func main() {
 	}
 	root.AddCommand(simCommand(), soakCommand())
 	root.AddCommand(labCommands()...)
-	flagvalue.Wrap(root)
+	readDecimals(root)
 	if root.Execute() != nil {
 		os.Exit(1)
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/anodekv/anode/bench/lab/sim"
-	"github.com/anodekv/anode/cmd/internal/flagvalue"
 )
 
 // shrinkRuns limits the runs of --shrink to a minute or two.
@@ -23,7 +22,6 @@ type cutFlags sim.Cut
 
 func (c *cutFlags) register(flags *pflag.FlagSet) {
 	flags.StringSliceVar(&c.Without, "without", nil, "kinds of faults to leave out: "+strings.Join(sim.FaultKinds(), ", "))
-	flagvalue.Phrases(flags, "without")
 	flags.IntVar(&c.MaxFaults, "max-faults", 0, "maximum number of faults; 0 is no limit")
 	flags.IntVar(&c.Clients, "clients", 0, "maximum number of clients; 0 lets the seed choose")
 	flags.BoolVar(&c.NoCrowd, "no-crowd", false, "leave out the callers that share the first client")

@@ -16,7 +16,6 @@ import (
 
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/bench/lab/torture"
-	"github.com/anodekv/anode/cmd/internal/flagvalue"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -121,7 +120,6 @@ The command needs root, ip, tc, nft and mkfs.ext4.
 	f.StringSliceVar(&t.cfg.Env, "env", nil, "additional environment variables of the nodes, NAME=VALUE")
 	f.StringVar(&t.report, "report", "", "write a Markdown page about all seeds to this file")
 	f.StringVarP(&t.output, "output", "o", "text", "output format: text or json")
-	flagvalue.Phrases(f, "only", "env")
 	excludeEachOther(cmd)
 	return cmd
 }

@@ -185,7 +185,7 @@ func (b *bench) check(cmd *cobra.Command) error {
 		return fmt.Errorf("--clients is %d: must be between 1 and %d", b.clients, maxBenchClients)
 	case b.connections < 1 || b.connections > b.clients:
 		return fmt.Errorf("--connections is %d: must be between 1 and --clients, which is %d", b.connections, b.clients)
-	case b.rate < 0 || b.rate > runner.MaxRate:
+	case math.IsNaN(b.rate) || b.rate < 0 || b.rate > runner.MaxRate:
 		return fmt.Errorf("--rate is %g: must be between 0 and %d", b.rate, runner.MaxRate)
 	case b.time <= 0 || b.time > maxBenchTime:
 		return fmt.Errorf("--for is %v: must be more than 0 and up to %v", b.time, maxBenchTime)

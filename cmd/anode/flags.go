@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/anodekv/anode/cmd/internal/flagvalue"
 	"github.com/anodekv/anode/internal/base/input"
 	"github.com/anodekv/anode/internal/base/printable"
 )
@@ -55,12 +54,12 @@ func (l *serverList) String() string { return strings.Join(*l, ",") }
 func (l *serverList) Set(text string) error {
 	servers := input.List(text)
 	if *l = append(*l, servers...); len(servers) == 0 {
-		return flagvalue.ErrEmpty
+		return errEmptyFlag
 	}
 	return nil
 }
 
-// pathArgument reads the name of a file. It replaces a ~ or a variable at its start, which
+// pathArgument reads the name of a file. It refuses a ~ or a variable at its start, which
 // `anode shell`, systemd and quotes leave there.
 func pathArgument(text string) (string, error) {
 	if text == "" {
@@ -73,9 +72,6 @@ func pathArgument(text string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", text, err)
 	}
-	if expanded, _ := input.Expand(text); expanded != path {
-		printWarnings([]string{fmt.Sprintf("%s exists in the working directory, and is taken as it is written", text)})
-	}
 	return path, nil
 }
 
@@ -83,7 +79,7 @@ func pathArgument(text string) (string, error) {
 func configPath(cmd *cobra.Command) (string, error) {
 	f := cmd.Flag("config")
 	if f.Changed && f.Value.String() == "" && os.Getenv("ANODE_CONFIG") == "" {
-		return "", fmt.Errorf("--config: %w", flagvalue.ErrEmpty)
+		return "", fmt.Errorf("--config: %w", errEmptyFlag)
 	}
 	return f.Value.String(), nil
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/crash"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/cmd/internal/flagvalue"
 )
 
 func main() {
@@ -121,7 +120,7 @@ func finishRoot(root *cobra.Command) *cobra.Command {
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), "Flags.FlagUsages", "Flags.FlagUsagesWrapped 80"))
 	root.SetFlagErrorFunc(explainFlag)
 	addOutputFlags(root)
-	flagvalue.Wrap(root)
+	checkFlags(root)
 	return root
 }
 

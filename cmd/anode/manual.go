@@ -2,12 +2,11 @@ package main
 
 import (
 	"cmp"
-	"fmt"
 	"os"
-	"path/filepath"
-	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/cobra/doc"
 )
 
 func manualCommand() *cobra.Command {
@@ -31,13 +30,11 @@ Exit codes:
 			if err := os.MkdirAll(dir, 0o755); err != nil {
 				return err
 			}
-			all := listedCommands(cmd.Root())
-			for _, c := range all {
-				if err := os.WriteFile(filepath.Join(dir, pageName(c)+".1"), []byte(manualPage(c)), 0o644); err != nil {
-					return err
-				}
+			pages, err := writeManual(dir)
+			if err != nil {
+				return err
 			}
-			return printResult(cmd, map[string]int{"pages": len(all)}, "%d pages are in %s\n", len(all), dir)
+			return printResult(cmd, map[string]int{"pages": pages}, "%d pages are in %s\n", pages, dir)
 		},
 	}
 }
@@ -53,50 +50,21 @@ func listedCommands(cmd *cobra.Command) []*cobra.Command {
 	return all
 }
 
-func pageName(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandPath(), " ", "-") }
-
-// manualPage returns the help of a command in roff. Cobra's generator would read the help as
-// Markdown, and join the lines of its tables.
-func manualPage(cmd *cobra.Command) string {
-	var page strings.Builder
-	section := func(title, text string) {
-		if text == "" {
-			return
-		}
-		fmt.Fprintf(&page, ".SH %s\n", title)
-		for paragraph := range strings.SplitSeq(strings.TrimRight(text, "\n"), "\n\n") {
-			format := ".PP\n%s\n"
-			if lines := "\n" + paragraph; strings.Contains(lines, "\n ") || strings.Contains(lines, "\n\t") {
-				format = ".PP\n.nf\n%s\n.fi\n" // keep the lines
-			}
-			fmt.Fprintf(&page, format, roff(paragraph))
-		}
+// writeManual writes a page for each listed command, and returns their number.
+func writeManual(dir string) (int, error) {
+	root := newRoot()
+	root.InitDefaultCompletionCmd()
+	all := listedCommands(root)
+	for _, c := range all {
+		// The generator reads the help as Markdown, and would join the lines of its tables.
+		c.Long = "```\n" + cmp.Or(c.Long, c.Short) + "\n```"
+		c.DisableAutoGenTag = true
 	}
 	b := readBuild()
-	fmt.Fprintf(&page, ".TH %s 1 \"%.10s\" \"anode %s\"\n.nh\n.ad l\n", strings.ToUpper(pageName(cmd)), b.Time, b.Version)
-	fmt.Fprintf(&page, ".SH NAME\n%s \\- %s\n", pageName(cmd), roff(cmd.Short))
-	if cmd.HasAvailableSubCommands() {
-		section("SYNOPSIS", cmd.CommandPath()+" COMMAND")
-	} else {
-		section("SYNOPSIS", strings.ReplaceAll(cmd.UseLine(), "\n  ", "\n\n"))
+	header := &doc.GenManHeader{Source: "anode " + b.Version}
+	built, err := time.Parse(time.RFC3339, b.Time)
+	if err == nil { // the same source gives the same pages
+		header.Date = &built
 	}
-	description, exitCodes, _ := strings.Cut(cmp.Or(cmd.Long, cmd.Short), "\n\nExit codes:\n")
-	section("DESCRIPTION", description)
-	section("OPTIONS", cmd.LocalFlags().FlagUsagesWrapped(72))
-	section("EXIT STATUS", exitCodes)
-	section("EXAMPLES", cmd.Example)
-	page.WriteString(".SH SEE ALSO\n")
-	related := listedCommands(cmd)[1:]
-	if cmd.HasParent() {
-		related = append(related, cmd.Parent())
-	}
-	for _, c := range related {
-		fmt.Fprintf(&page, ".TP\n.BR %s (1)\n%s\n", roff(pageName(c)), roff(c.Short))
-	}
-	return page.String()
-}
-
-// roff escapes a text, so that a shell takes what is copied from the page.
-func roff(text string) string {
-	return strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "^", `\(ha`, "~", `\(ti`, "\n.", "\n\\&.").Replace("\n" + text)[1:]
+	return len(all), doc.GenManTree(root, header, dir)
 }

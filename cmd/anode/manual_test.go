@@ -1,25 +1,26 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
 
 func TestManualPages(t *testing.T) {
-	pages := map[string]string{}
-	for _, c := range listedCommands(newRoot()) {
-		pages[pageName(c)] = manualPage(c)
+	dir := t.TempDir()
+	n, err := writeManual(dir)
+	if files, _ := os.ReadDir(dir); err != nil || len(files) != n {
+		t.Fatalf("%d files for %d pages: %v", len(files), n, err)
 	}
 	for name, want := range map[string]string{
-		"anode":              `.BR anode\-node\-drain (1)`,
-		"anode-config-check": ".SH EXIT STATUS\n.PP\n.nf\n  0  ",
-		"anode-serve":        `\-\-data\-dir directory`,
+		"anode-node":         "anode-node-drain(1)",
+		"anode-config-check": "\nExit codes:\n  0  ",
+		"anode-serve":        "[$ANODE_DATA_DIR]",
 	} {
-		if !strings.Contains(pages[name], want) {
-			t.Errorf("%s lacks %q:\n%s", name, want, pages[name])
+		page, err := os.ReadFile(filepath.Join(dir, name+".1"))
+		if !strings.Contains(string(page), want) {
+			t.Errorf("%s lacks %q: %v\n%s", name, want, err, page)
 		}
-	}
-	if got, want := roff(".a\\n\n'b'\n./c"), "\\&.a\\en\n\\(aqb\\(aq\n\\&./c"; got != want {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }

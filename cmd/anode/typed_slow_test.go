@@ -24,7 +24,7 @@ func TestSlowInputAsTyped(t *testing.T) {
 		s.wantFrom("\ufeffput issue 'a b'\r\nput issue#7 x\r\nput n \"M\xfcller\"\r\ndelete issue#7\r\n", 0, "", "", command)
 		s.want(0, "issue\t\"a b\"\nn\t\"M\\xfcller\"\n", "", "scan")
 		s.wantFrom("\xff\xfed\x00e\x00l\x00e\x00t\x00e\x00 \x00n\x00", 0, "", "", command)
-		s.wantFrom("d\x00e\x00l\x00e\x00t\x00e\x00 \x00i\x00s\x00s\x00u\x00e\x00#", 1, "", "cut off", command)
+		s.wantFrom("d\x00e\x00l\x00e\x00t\x00e\x00 \x00i\x00s\x00s\x00u\x00e\x00#", 1, "", "unknown", command)
 		s.want(0, "issue\n", "", "scan", "--keys-only")
 	}
 	s.want(0, "", "", "put", "--ttl", "1d", "a", "1")
@@ -39,7 +39,7 @@ func TestSlowInputAsTyped(t *testing.T) {
 	s.want(1, "", "it is empty", "get", "a", "--servers", "", "--servers", server)
 	s.want(1, "", "it is empty", "get", "a", "--config", "")
 	s.want(1, "", "it is empty", "restore", "--at", "", dir)
-	s.want(1, "", "the order of day and month", "restore", "--at", "01/02/2026 10:00", dir)
+	s.want(1, "", "write a time such as", "restore", "--at", "01/02/2026 10:00", dir)
 
 	dumped := s.do("", "dump", "-")
 	var packed bytes.Buffer

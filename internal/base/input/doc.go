@@ -2,6 +2,6 @@
 // addresses and paths. Flags, environment variables, configuration files, key files and statements
 // all use these readers, so a value has one meaning wherever it is written.
 //
-// A reader accepts the usual spellings, and refuses one that can mean two things. Its error says
-// why, and what to write. The caller adds the name of the setting and the value.
+// A library does the reading where one has our meaning. A reader refuses all other forms, and its
+// error says what to write. The caller adds the name of the setting and the value.
 package input

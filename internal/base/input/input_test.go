@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"os"
-	"os/user"
 	"strings"
 	"testing"
 	"time"
@@ -39,9 +38,9 @@ func TestText(t *testing.T) {
 	const text = "put é 😀\r\n"
 	check(t, func(file string) (string, error) { return Text([]byte(file)) }, map[string]string{
 		"": "", "a": "a", text: text, ByteOrderMark + text: text, "M\xfcller": "M\xfcller", "\xef\xbb": "\xef\xbb",
-		inUTF16(ByteOrderMark+text, binary.LittleEndian): text, inUTF16(text, binary.LittleEndian): text,
-		inUTF16(ByteOrderMark+text, binary.BigEndian): text, inUTF16(text, binary.BigEndian): text,
-		"\xff\xfea\x00b": "!cut off", "\xff\xfe\x3d\xd8a\x00": "!damaged", "\xff\xfe\x00\x00a\x00\x00\x00": "!UTF-32",
+		inUTF16(ByteOrderMark+text, binary.LittleEndian): text, inUTF16(text, binary.LittleEndian): "!save it as UTF-8",
+		inUTF16(ByteOrderMark+text, binary.BigEndian): text, inUTF16(text, binary.BigEndian): "!save it as UTF-8",
+		"\xff\xfe\x00\x00a\x00\x00\x00": "!save it as UTF-8", ByteOrderMark + "M\xfcller": "M\xfcller",
 	})
 }
 
@@ -60,34 +59,35 @@ func TestWords(t *testing.T) {
 	})
 }
 
+// refusing adds texts to some cases, whose errors must contain why.
+func refusing(cases map[string]string, why string, texts ...string) map[string]string {
+	for _, text := range texts {
+		cases[text] = "!" + why
+	}
+	return cases
+}
+
 func TestNumbers(t *testing.T) {
-	check(t, Int, map[string]string{
-		"010": "10", "08": "8", "1_000": "1000", "0x10": "16", "0o10": "8", "0b11": "3", "1e3": "1000", "4.0": "4", "+5": "5",
-		"-9223372036854775808": "-9223372036854775808", "9007199254740993.0": "9007199254740993", " 7\r": "7",
-		"9223372036854775808": "!too large", "1e999": "!too large", "1.5": "!whole number", "1,000": "!comma", "1.000": "!point",
-		"": "!whole number", "1 000": "!whole number", "1/2": "!whole number", "10k": "!whole number", "_1": "!whole number",
-	})
-	check(t, Uint, map[string]string{"18446744073709551615": "18446744073709551615", "-1": "!not negative"})
+	check(t, Int, refusing(map[string]string{
+		"010": "10", "08": "8", "+5": "5", "-9223372036854775808": "-9223372036854775808", " 7\r": "7",
+		"9223372036854775808": "!too large",
+	}, "decimal digits", "", "1_000", "0x10", "0o10", "1e3", "1.5", "1,000", "1.000", "1 000", "10k"))
+	check(t, Uint, map[string]string{"18446744073709551615": "18446744073709551615", "010": "10", "-1": "!not negative"})
 }
 
 func TestDurations(t *testing.T) {
-	check(t, Duration, map[string]string{
-		"0": "0s", "150ms": "150ms", "1d": "24h0m0s", "1d12h": "36h0m0s", "1w": "168h0m0s", "1.5d": "36h0m0s", "7D": "168h0m0s",
-		"5 min": "5m0s", "1 hour 30 minutes": "1h30m0s", "1H30M": "1h30m0s", "500MS": "500ms", "1_000ms": "1s", "010s": "10s",
-		"PT5M": "5m0s", "P1DT12H": "36h0m0s", "-1s": "-1s", "'30s'\r": "30s", "10µs": "10µs", "1e3ms": "1s",
-		"": "!a number and a unit", "30": "!a number and a unit", "1h30": "!a number and a unit", "00:30": "!a number and a unit",
-		"1M": "!minutes or months", "1mo": "!differ in length", "P1M": "!differ in length", "1y": "!differ in length",
-		"1,5h": "!comma", "5x": `!unknown unit "x"`, "200000d": "!292 years", "--1s": "!a number", "P": "!a number", "1h-5m": "!a number",
-	})
+	check(t, Duration, refusing(map[string]string{
+		"0": "0s", "150ms": "150ms", "1d": "24h0m0s", "1d12h": "36h0m0s", "1w": "168h0m0s", "1.5d": "36h0m0s",
+		"010s": "10s", "-1s": "-1s", "'30s'\r": "30s", "10µs": "10µs",
+	}, "a number and a unit", "", "30", "1h30", "00:30", "1M", "1mo", "1y", "7D", "5 min", "PT5M", "1,5h", "1e3ms", "200000d", "1h-5m"))
 }
 
 func TestSizes(t *testing.T) {
-	check(t, Size, map[string]string{
+	check(t, Size, refusing(map[string]string{
 		"0": "0", "4096": "4096", "2Gi": "2147483648", "2GiB": "2147483648", "2g": "2147483648", "2 GB": "2000000000",
 		"2gb": "2000000000", "1.5G": "1610612736", "16KiB": "16384", "16k": "16384", "16kB": "16000", "512B": "512",
-		"1e9": "1000000000", "1T": "1099511627776", "0xfb": "251", "010M": "10485760",
-		"": "!500MB", "-1": "!500MB", "1.5": "!500MB", "50%": "!500MB", "1,5G": "!comma", "2Gbit": "!unknown unit", "1e9T": "!too large",
-	})
+		"1T": "1099511627776", "010M": "10485760", "010": "10", "8.2MB": "8200000", "9999999T": "!too large",
+	}, "500MB", "", "-1", "1.5", "1.000", "50%", "1,5G", "2Gbit", "1e9", "0xfb", "0b1"))
 }
 
 func TestTimes(t *testing.T) {
@@ -98,18 +98,18 @@ func TestTimes(t *testing.T) {
 	cases := map[string]string{
 		"2026-12-26 20:42": "2026-12-26T19:42:00Z", "2026-12-26T19:42:07,25+00:00": "2026-12-26T19:42:07.25Z",
 		"@1798314127.25": "2026-12-26T19:42:07.25Z", "2026-10-25 02:30 CEST": "2026-10-25T00:30:00Z",
-		"": "!empty", " ": "!empty", "2026-12-26": "!a day has many times", "19:42": "!write a time", "yesterday": "!write a time",
-		"01/02/2026 10:00": "!order of day and month", "1798314127": "!write @", "@1798314127000": "!not milliseconds",
-		"2026-12-26 19:42 CST": "!can mean several", "2026-12-26 19:42 UTC+1": "!can mean several", "2026-12-26 19:42 Mars/Base": "!not known",
-		"2026-10-25 02:30": "!twice", "2026-03-29 02:30": "!never showed", "2026-02-30 10:00": "!day out of range",
-		"Mon 2026-12-26 19:42": "!is a Saturday", "0001-01-01T00:00:00Z": "!between 1970", "@0": "!between 1970", "9999-01-01 00:00": "!between 1970",
+		"2026-12-26 19:42 CST": "!can mean several", "2026-12-26 19:42 GMT+1": "!can mean several",
+		"2026-10-25 02:30": "!twice", "2026-03-29 02:30": "!never showed", "2026-10-25 02:30 CET": "2026-10-25T01:30:00Z",
+		"0001-01-01T00:00:00Z": "!between 1970", "9999-01-01 00:00": "!between 1970",
 	}
+	refusing(cases, "write a time", "", " ", "2026-12-26", "19:42", "yesterday", "01/02/2026 10:00", "1798314127", "@1798314127000", "@0",
+		"@9999999999", "2026-12-26 19:42 UTC+1", "2026-02-30 10:00", "2026-12-26 14:42:07 America/New_York", "20261226T194207Z",
+		"2026-12-26 19:42 +05", "2026-12-26 19:42:07 +05", "2026-12-26 07:42:07 PM")
 	for _, text := range []string{
 		"2026-12-26T19:42:07Z", "2026-12-26t19:42:07z", "2026-12-26 19:42:07+00:00", "2026-12-26 19:42:07+00", "2026-12-26 19:42:07 UTC",
 		"2026-12-26T19:42:07+0000", "@1798314127", "2026-12-26 20:42:07", "2026-12-26T20:42:07", "2026-12-26 20:42:07 CET",
-		"2026-12-26 14:12:07 -05:30", "2026-12-26 20:42:07 +0100 CET", "Sat Dec 26 19:42:07 UTC 2026", "Sat Dec 26 07:42:07 PM UTC 2026",
-		"Sat, 26 Dec 2026 19:42:07 GMT", "Sat 2026-12-26 19:42:07 UTC", "20261226T194207Z", "2026/12/26 20:42:07", "Sat Dec 26 20:42:07 2026",
-		"2026-12-26 14:42:07 America/New_York", "\"2026-12-26  19:42:07 utc\"\r\n",
+		"2026-12-26 14:12:07 -0530", "Sat Dec 26 19:42:07 UTC 2026", "Sat Dec 26 07:42:07 PM UTC 2026", "Sat Dec 26 20:42:07 CET 2026",
+		"Sat 2026-12-26 19:42:07 UTC", "\"2026-12-26  19:42:07 utc\"\r\n",
 	} {
 		cases[text] = "2026-12-26T19:42:07Z"
 	}
@@ -134,19 +134,10 @@ func TestAddresses(t *testing.T) {
 
 func TestPaths(t *testing.T) {
 	t.Chdir(t.TempDir())
-	t.Setenv("HOME", "/home/a$b")
-	t.Setenv("DISK", "/mnt")
-	t.Setenv("EMPTY", "")
 	if err := os.MkdirAll("~/old", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	cases := map[string]string{
-		"/a b/~c": "/a b/~c", "~/x": "/home/a$b/x", "$HOME/x": "/home/a$b/x", "${DISK}x/$DISK": "/mntx//mnt", "\"/x\"\r": "/x",
-		"/c$/x": "/c$/x", "/a$$b": "/a$b", "~/old": "~/old",
-		"$EMPTY/x": "!EMPTY is not set", "${DISK:-/x}": "!only $NAME", "$(pwd)/x": "!only $NAME", "~no-such-user/x": "!no such user",
-	}
-	if root, err := user.Lookup("root"); err == nil {
-		cases["~root/x"] = root.HomeDir + "/x"
-	}
-	check(t, Path, cases)
+	check(t, Path, refusing(map[string]string{"/a b/~c": "/a b/~c", "\"/x\"\r": "/x", "/c$/x": "/c$/x", "~/old": "~/old"},
+		"write the full path", "~/x", "'~/x'", "~root/x", "$HOME/x", "/a/${DISK}", "/a$$b", "$(pwd)/x"))
+	check(t, NewPath, map[string]string{"~/old": "!write the full path"})
 }

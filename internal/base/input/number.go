@@ -1,93 +1,83 @@
 package input
 
 import (
+	"cmp"
 	"errors"
 	"math/big"
 	"regexp"
+	"strconv"
 	"strings"
+	"time"
+
+	"github.com/xhit/go-str2duration/v2"
 )
-
-// decimal matches a number without a sign, such as 10, 1_000, 1.5 or 1e3.
-const decimal = `(?:\d+(?:_\d+)*(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d{1,3})?`
-
-// maxNumber limits the length of a number, and so the time that it takes to read it.
-const maxNumber = 200
 
 var (
-	decimalNumber = regexp.MustCompile(`^[-+]?` + decimal + `$`)
-	numberInBase  = regexp.MustCompile(`^[-+]?0[xXoObB][0-9a-fA-F_]+$`)
-	thousands     = regexp.MustCompile(`^[-+]?[1-9]\d{0,2}\.000$`)
-	commaInNumber = regexp.MustCompile(`\d,\d`)
-
-	errComma = errors.New("a comma can separate thousands or decimals: write 1500 or 1.5")
-	errWhole = errors.New("write a whole number")
-	errRange = errors.New("the number is too large")
+	errRange    = errors.New("the number is too large")
+	errDuration = errors.New("write a number and a unit, such as 150ms, 30s, 5m, 1.5h, 7d or 2w")
+	errSize     = errors.New("write a number and a unit, such as 500MB or 2GiB; the units are B, kB, MB, GB and TB, and KiB, MiB, GiB and TiB")
 )
 
-// Number reads a number exactly. Leading zeros do not make it octal: 010 is ten. Other bases have
-// the prefixes 0x, 0o and 0b.
-func Number(text string) (*big.Rat, error) {
-	text = Word(text)
-	switch {
-	case len(text) > maxNumber:
-		return nil, errRange
-	case commaInNumber.MatchString(text):
-		return nil, errComma
-	case numberInBase.MatchString(text):
-		if n, ok := new(big.Int).SetString(text, 0); ok {
-			return new(big.Rat).SetInt(n), nil
-		}
-	case decimalNumber.MatchString(text):
-		if n, ok := new(big.Rat).SetString(strings.ReplaceAll(text, "_", "")); ok {
-			return n, nil
-		}
-	}
-	return nil, errNumber
-}
-
-var errNumber = errors.New("write a number")
-
-// Int reads a whole number, see [Number].
+// Int reads a whole decimal number. 010 is ten.
 func Int(text string) (int64, error) {
-	n, err := whole(text)
-	switch {
-	case err != nil:
-		return 0, err
-	case !n.IsInt64():
-		return 0, errRange
-	}
-	return n.Int64(), nil
+	n, err := strconv.ParseInt(Word(text), 10, 64)
+	return n, explain(err, "write a whole number in decimal digits, such as 1000")
 }
 
-// Uint reads a whole number that is not negative, see [Number].
+// Uint is [Int] for a number that is not negative.
 func Uint(text string) (uint64, error) {
-	n, err := whole(text)
+	n, err := strconv.ParseUint(strings.TrimPrefix(Word(text), "+"), 10, 64)
+	return n, explain(err, "write a whole number that is not negative, in decimal digits, such as 1000")
+}
+
+// explain replaces an error of package strconv.
+func explain(err error, advice string) error {
 	switch {
-	case errors.Is(err, errWhole), err == nil && n.Sign() < 0:
-		return 0, errors.New("write a whole number that is not negative")
-	case err != nil:
-		return 0, err
-	case !n.IsUint64():
+	case err == nil:
+		return nil
+	case errors.Is(err, strconv.ErrRange):
+		return errRange
+	}
+	return errors.New(advice)
+}
+
+// Duration reads a duration as Go writes it, or with days and weeks: 150ms, 1.5h, 1d12h. A day has
+// 24 hours. Only 0 needs no unit.
+func Duration(text string) (time.Duration, error) {
+	d, err := str2duration.ParseDuration(Word(text))
+	if err != nil {
+		return 0, errDuration
+	}
+	return d, nil
+}
+
+// sizeUnits are the units of sizes. Those of one letter mean the same as in Docker and systemd, and
+// the others are those of SI and IEC. The libraries have only one of these two rules.
+var sizeUnits = map[string]int64{
+	"b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12,
+	"k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40,
+	"ki": 1 << 10, "mi": 1 << 20, "gi": 1 << 30, "ti": 1 << 40,
+	"kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40,
+}
+
+var sizeForm = regexp.MustCompile(`^(\d{1,30}(?:\.\d{1,30})?) *([a-z]*)$`)
+
+// Size reads a number of bytes, such as 4096, 500MB, 2Gi or "1.5 G". The case of the unit does not
+// matter.
+func Size(text string) (int64, error) {
+	part := sizeForm.FindStringSubmatch(strings.ToLower(Word(text)))
+	if part == nil {
+		return 0, errSize
+	}
+	number, unit := part[1], sizeUnits[cmp.Or(part[2], "b")]
+	if unit == 0 || unit == 1 && strings.Contains(number, ".") { // 1.000 can be a thousand
+		return 0, errSize
+	}
+	n, _ := new(big.Rat).SetString(number) // it has the form of one
+	n.Mul(n, big.NewRat(unit, 1))
+	bytes := new(big.Int).Quo(n.Num(), n.Denom())
+	if !bytes.IsInt64() {
 		return 0, errRange
 	}
-	return n.Uint64(), nil
-}
-
-func whole(text string) (*big.Int, error) {
-	n, err := Number(text)
-	switch {
-	case errors.Is(err, errNumber), err == nil && !n.IsInt():
-		return nil, errWhole
-	case err != nil:
-		return nil, err
-	case thousands.MatchString(Word(text)):
-		return nil, errors.New("a point can separate thousands or decimals: write the number without it")
-	}
-	return n.Num(), nil
-}
-
-// times returns a number of units, rounded toward 0.
-func times(n *big.Rat, unit int64) *big.Int {
-	product := new(big.Int).Mul(n.Num(), big.NewInt(unit))
-	return product.Quo(product, n.Denom())
+	return bytes.Int64(), nil
 }

@@ -59,7 +59,6 @@ func LoadAdmin(path string, flag []string) ([]string, error) {
 		Admin listener `key:"admin"`
 	}
 	s.decode(&f, defaults())
-	s.settleForClient()
 	addrs, err := AdminAddresses(input.List(string(f.Admin)))
 	if f.Admin == AdminOff || f.Admin == "" {
 		err = errors.New("admin is off: set --admin to the address of another node")

@@ -57,7 +57,7 @@ type clientFile struct {
 }
 
 // nodeHints are settings of a node that only help a client to find more servers. Their mistakes do
-// not count, because a path can have variables that only the service sets.
+// not count, because the client works without them.
 type nodeHints struct {
 	DataDir dataPath `key:"data-dir"`
 	Cluster uint64   `key:"cluster"`
@@ -76,7 +76,7 @@ func LoadClient(path string, flags map[string]string) (Client, error) {
 	s.decode(&f, map[string]any{"timeout": DefaultTimeout})
 	(&source{file: s.file, layers: s.layers}).decode(&f.node, nil)
 	s.checkVariables([]string{"servers", "key-file", "timeout", "transport", "tls-cert", "tls-key"})
-	if s.settleForClient(); s.err() != nil {
+	if s.err() != nil {
 		return Client{}, inFile(path, s.err())
 	}
 	c, err := f.client()
@@ -85,16 +85,6 @@ func LoadClient(path string, flags map[string]string) (Client, error) {
 	}
 	c.Warnings = s.warnings
 	return c, nil
-}
-
-// settleForClient refuses the doubts in the file of a client. Those in the file of a node are read
-// as a running node reads them, so that commands find it.
-func (s *source) settleForClient() {
-	if s.file["nodes"] == nil {
-		s.refuseDoubts()
-	} else {
-		s.tolerateDoubts("this command")
-	}
 }
 
 // inFile adds the name of the file to an error, if there are both.

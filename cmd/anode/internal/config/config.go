@@ -163,11 +163,6 @@ func LoadServe(path string, flags map[string]string) (Settings, error) {
 	f.checkHosts(&s.findings)
 	f.checkPorts(&s.findings, &c, redis.Listen)
 	s.forgetEchoes(unread)
-	if hasRun(&c) || f.stored != nil && f.stored.Map == c.Topology.Map {
-		s.tolerateDoubts("this node, which has data,")
-	} else {
-		s.refuseDoubts()
-	}
 	if err := s.err(); err != nil {
 		if err = fmt.Errorf("%s%s: %w", strings.TrimSpace("config "+path), fromEnvironment(flags), err); recalled != nil {
 			err = fmt.Errorf("%w\nHint: these settings are left out, and %s has kept them: %s; set them, or delete their files there",

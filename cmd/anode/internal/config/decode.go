@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math/big"
 	"os"
-	"path/filepath"
 	"reflect"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -52,7 +52,7 @@ func (s *source) decode(out any, defaults map[string]any) {
 		case key == "encryption": // the default would send in clear
 			s.add("encryption has no value: write off, on or required")
 		case key == "shards": // the default can cost data
-			s.doubt("takes the default", "%s has no value: write one, or remove the line", key)
+			s.add("%s has no value: write one, or remove the line", key)
 		default:
 			s.warn("%s has no value, and the default applies: write one, or remove the line", key)
 		}
@@ -83,7 +83,7 @@ func (s *source) set(key string, n *yaml.Node, to any) {
 		if n.Kind != yaml.ScalarNode {
 			err = errors.New("write one value; one with brackets or braces needs quotes")
 		} else {
-			err = s.setScalar(key, n, to)
+			err = setScalar(key, n, to)
 		}
 	}
 	if err != nil {
@@ -135,8 +135,11 @@ func (s *source) setNode(key string, n *yaml.Node, to *Node) error {
 	return err
 }
 
-func (s *source) setScalar(key string, n *yaml.Node, to any) (err error) {
-	text := s.scalarText(key, n, to)
+func setScalar(key string, n *yaml.Node, to any) error {
+	text, err := scalarText(n, to)
+	if err != nil {
+		return err
+	}
 	var number int64
 	switch to := to.(type) {
 	case *string:
@@ -155,9 +158,11 @@ func (s *source) setScalar(key string, n *yaml.Node, to any) (err error) {
 			*to = AdminOff
 		}
 	case *filePath:
-		*to, err = readPath[filePath](s, key, text, exists)
+		text, err = input.Path(text)
+		*to = filePath(text)
 	case *dataPath:
-		*to, err = readPath[dataPath](s, key, text, hasData)
+		text, err = readDataPath(text)
+		*to = dataPath(text)
 	case *bool:
 		*to, err = input.Bool(text)
 	case *uint64:
@@ -186,69 +191,72 @@ func (s *source) setScalar(key string, n *yaml.Node, to any) (err error) {
 	return err
 }
 
-// scalarText returns the text of a value. If YAML reads it as another number than people do, as
-// 010, that is a doubt, and the result is the number of YAML.
-func (s *source) scalarText(key string, n *yaml.Node, to any) string {
+// scalarText returns the text of a value. YAML has more forms of numbers than package input, and
+// Helm writes a million as 1e+06. A number that YAML and people read differently is refused.
+func scalarText(n *yaml.Node, to any) (string, error) {
 	if !strings.HasPrefix(n.ShortTag(), "!!") {
-		s.doubt("ignores the tag", "'%s' has the YAML tag %s, which has no meaning here: write the value itself", key, n.Tag)
+		return "", fmt.Errorf("the YAML tag %s has no meaning here: write the value itself", n.Tag)
 	}
 	var value any
-	if n.Decode(&value) != nil {
-		return n.Value
+	_ = n.Decode(&value) // without a value, the text counts
+	var byYAML string
+	switch value := value.(type) {
+	case string:
+		return value, nil
+	case int, int64, uint64:
+		byYAML = fmt.Sprint(value)
+	case float64:
+		if strings.ContainsAny(n.Value, "eE") && value < 1<<53 && isNumber(to) {
+			return strconv.FormatFloat(value, 'f', -1, 64), nil
+		}
 	}
-	if text, ok := value.(string); ok {
-		return text
-	}
-	byYAML := fmt.Sprint(value)
-	number, err := strconv.ParseUint(byYAML, 10, 64)
-	if err != nil || byYAML == n.Value {
-		return n.Value
+	if byYAML == "" || byYAML == n.Value {
+		return n.Value, nil
 	}
 	switch to.(type) {
-	case *int, *uint64, *byteCount, *size:
-		byPeople, err := input.Uint(n.Value)
-		switch {
-		case err != nil:
-			s.doubt("takes "+byYAML, "'%s' is %s: %v; if the cluster has run with this file, write %s", key, n.Value, err, byYAML)
-		case byPeople != number:
-			s.doubt("takes "+byYAML, "'%s' is %s, which YAML reads as %s: write %d or, if the cluster has run with this file, %[3]s", key, n.Value, byYAML, byPeople)
-		}
-		return byYAML
 	case *string, *filePath, *dataPath:
-		if n.ShortTag() == "!!int" {
-			s.doubt("takes "+byYAML, "'%s' is %s, which YAML reads as the number %s: put it in quotes or, if the cluster has run with this file, write %[3]s", key, n.Value, byYAML)
-			return byYAML
-		}
+		return "", fmt.Errorf("YAML reads it as the number %s: put it in quotes or, if the cluster has run with this file, write %[1]s", byYAML)
 	}
-	return n.Value
+	if !isNumber(to) {
+		return n.Value, nil
+	}
+	byPeople, err := input.Uint(strings.ReplaceAll(n.Value, "_", ""))
+	if err == nil && strconv.FormatUint(byPeople, 10) != byYAML {
+		return "", fmt.Errorf("YAML reads it as %s: write %d or, if the cluster has run with this file, %[1]s", byYAML, byPeople)
+	}
+	return byYAML, nil
 }
 
-// readPath expands a path. If the path is in use as it is written, it stays, with a warning.
-func readPath[T ~string](s *source, key, text string, inUse func(string) bool) (T, error) {
-	path, err := input.Expand(text)
-	if path == text || !inUse(text) {
-		return T(path), err
+// isNumber reports whether to points at a whole number.
+func isNumber(to any) bool {
+	switch to.(type) {
+	case *int, *uint64, *byteCount, *size:
+		return true
 	}
-	abs, _ := filepath.Abs(text) // it exists
-	s.warn("%s is %q, and is taken as it is written, because %q is in use: move that to a path without ~, $, quotes or spaces around it "+
-		"while nothing uses it, and write the new path", key, text, abs)
-	return T(text), nil
+	return false
 }
 
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
+// readDataPath reads the path of a data directory. One that has data stays where it is, whatever
+// its name is.
+func readDataPath(text string) (string, error) {
+	if hasData(text) {
+		return text, nil
+	}
+	return input.NewPath(text)
 }
 
 func hasData(dir string) bool {
 	shards, err := storedShards(dir)
-	return len(shards) > 0 || errors.Is(err, os.ErrPermission) && exists(dir)
+	_, absent := os.Lstat(dir)
+	return len(shards) > 0 || errors.Is(err, os.ErrPermission) && absent == nil
 }
 
 // ppm is a ratio in parts per million.
 type ppm int
 
 func (p ppm) String() string { return strconv.Itoa(int(p)) + "ppm" }
+
+var decimal = regexp.MustCompile(`^\d{1,9}(\.\d{1,9})? *$`)
 
 // parsePPM reads "2000ppm" or "0.2%".
 func parsePPM(text string) (ppm, error) {
@@ -257,7 +265,8 @@ func parsePPM(text string) (ppm, error) {
 	if percent, ok := strings.CutSuffix(text, "%"); ok {
 		number, unit = percent, 10_000
 	}
-	if n, err := input.Number(number); err == nil && number != text {
+	if number != text && decimal.MatchString(number) {
+		n, _ := new(big.Rat).SetString(strings.TrimSpace(number)) // it has the form of one
 		if n.Mul(n, big.NewRat(unit, 1)); n.IsInt() && n.Num().BitLen() < 31 {
 			return ppm(n.Num().Int64()), nil
 		}

@@ -52,44 +52,26 @@ func oneFamily(all []string) error {
 	return fmt.Errorf("host %s is IPv4 and host %s is IPv6: %w", example[hosts.IPv4], example[hosts.IPv6], hosts.ErrFamily)
 }
 
-// checkFamily checks that the nodes can reach each other. With both families, those with IPv4 can
-// run without the others.
-func (f *File) checkFamily(found *findings) {
-	var all []string
-	var own netip.Addr
-	for _, n := range f.Nodes {
-		if all = append(all, n.Host); n.Name == f.Node {
-			own, _ = netip.ParseAddr(n.Host)
-		}
-	}
-	if err := oneFamily(all); err != nil && own.Unmap().Is6() {
-		found.add("%w", err)
-	} else if err != nil {
-		found.doubt("does without the nodes that have IPv6", "%v", err)
-	}
-}
-
-// checkHosts checks the hosts of the nodes. A node can run without some of the others.
+// checkHosts checks the hosts of the nodes.
 func (f *File) checkHosts(found *findings) {
-	f.checkFamily(found)
-	var local, remote []string
+	var all, local, remote []string
 	for _, n := range f.Nodes {
+		all = append(all, n.Host)
 		_, err := nodeHost(n.Host)
 		ip, _ := netip.ParseAddr(sameHost(n.Host))
 		switch {
 		case n.Host == "": // the topology reports that
-		case err != nil && n.Name == f.Node && strings.Trim(n.Host, "0123456789.") != "": // some resolvers accept 127.1
-			found.add("host of node %q is %q: %w", n.Name, n.Host, err)
 		case err != nil:
-			found.doubt("tries it as a name", "host of node %q is %q: %v", n.Name, n.Host, err)
+			found.add("host of node %q is %q: %w", n.Name, n.Host, err)
 		case ip.IsUnspecified() && len(f.Nodes) > 1:
-			found.doubt("keeps it", "host of node %q is %s: write the address at which the other nodes reach it", n.Name, n.Host)
+			found.add("host of node %q is %s: write the address at which the other nodes reach it", n.Name, n.Host)
 		case ip.IsLoopback():
 			local = append(local, n.Name)
 		case ip.IsValid():
 			remote = append(remote, n.Name)
 		}
 	}
+	found.join(oneFamily(all))
 	if len(local) > 0 && len(remote) > 0 {
 		found.warn("node %q has a loopback address and node %q has not: they reach each other only if they run on one host", local[0], remote[0])
 	}
@@ -118,11 +100,17 @@ func (f *File) checkPorts(found *findings, c *server.Config, redis string) {
 	}
 	taken := map[input.Address]port{}
 	for _, p := range all {
-		if other, twice := taken[p.Address]; twice {
-			found.doubt("tries to start", "%s and %s both listen at %s: move the ports of the nodes further apart", other.use, p.use, p)
-			break
+		other, twice := taken[p.Address]
+		if !twice {
+			taken[p.Address] = p
+			continue
 		}
-		taken[p.Address] = p
+		report := found.add
+		if f.stored != nil { // no line of the file can change these ports
+			report = found.warn
+		}
+		report("%s and %s both listen at %s: move the ports of the nodes further apart", other.use, p.use, p)
+		break
 	}
 	self, _ := top.Node(c.Name)
 	for _, own := range [][2]string{{"admin", c.Admin.Addr}, {"redis", redis}} {
@@ -132,10 +120,8 @@ func (f *File) checkPorts(found *findings, c *server.Config, redis string) {
 		}
 		p := port{input.Address{Host: sameHost(a.Host), Port: a.Port}, c.Name, own[0]}
 		const twice = "%s is %s, and %s listens at that port, too: choose another one; a node uses its port and one more for each shard"
-		if i := slices.IndexFunc(all, func(other port) bool { return p.meets(other, self) }); i >= 0 && all[i].node == c.Name {
+		if i := slices.IndexFunc(all, func(other port) bool { return p.meets(other, self) }); i >= 0 {
 			found.add(twice, p.use, a, all[i].use)
-		} else if i >= 0 {
-			found.doubt("tries to start", twice, p.use, a, all[i].use)
 		}
 		all = append(all, p)
 	}

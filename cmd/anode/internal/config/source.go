@@ -80,11 +80,11 @@ func (s *source) parse(file []byte) (*yaml.Node, error) {
 		case errors.Is(err, io.EOF):
 			return first, nil
 		case err != nil:
-			s.doubt("ignores it", "there is more text after the end of the first YAML document (%v): remove it, or the --- before it", err)
+			s.add("there is more text after the end of the first YAML document (%w): remove it, or the --- before it", err)
 		case isNull(next.Content[0]):
 			continue
 		default:
-			s.doubt("ignores it", "a second YAML document begins in line %d: remove the ---, so that all settings are in one", next.Line)
+			s.add("a second YAML document begins in line %d: remove the ---, so that all settings are in one", next.Line)
 		}
 		return first, nil
 	}
@@ -141,13 +141,13 @@ func (s *source) mapping(n *yaml.Node, where string, known []string) (map[string
 		outer, _, dotted := strings.Cut(key, ".")
 		switch meant := words.Nearest(key, known); {
 		case values[key] != nil:
-			s.doubt("takes the one with capitals", "the key %s%q is set twice, with and without capitals: remove one", where, key)
+			s.add("the key %s%q is set twice, with and without capitals: remove one", where, key)
 		case slices.Contains(known, key):
 			values[key] = resolved(&value)
 		case where == "" && replacedKeys[key] != "":
 			s.add("unknown key %q: write %s", key, replacedKeys[key])
 		case dotted && slices.Contains(known, outer):
-			s.doubt("ignores it", "unknown key %s%q: keys have no points", where, key)
+			s.add("unknown key %s%q: keys have no points", where, key)
 		case key == "redis-password" || key == "requirepass":
 			s.add("unknown key %s%q: write redis-password into the key file", where, key)
 		case strings.Contains(key, ":"):

@@ -53,23 +53,21 @@ func wantWarning(t *testing.T, s Settings, want string) {
 // Each spelling means the same as the plain one, in the file and in a variable.
 func TestSpellings(t *testing.T) {
 	t.Chdir(t.TempDir())
-	t.Setenv("HOME", "/home/ann")
 	for plain, spellings := range map[string][]string{
-		"memory-limit: 2147483648": {"2Gi", "2 GiB", "2g", "2_147_483_648", "0x80000000"},
-		"session-timeout: 24h":     {"1d", "1 day", "P1D", "23h 60min"},
+		"memory-limit: 2147483648": {"2Gi", "2 GiB", "2g"},
+		"session-timeout: 24h":     {"1d", "23h60m"},
 		"lease: 0s":                {"0", "off", "false"},
 		"offload: off":             {"false", "OFF", "no"},
 		"offload: on":              {"true", "Yes"},
 		"durability: sync":         {"SYNC", "'sync' "},
 		"commit: log":              {"Log"},
 		"batch-bytes: 16384":       {"16KiB", "16k"},
-		"window: 1000":             {"1_000", "1e3", "+1000", `"01000"`, "1000.0"},
+		"window: 1000":             {"+1000", `"01000"`},
 		"admin: off":               {"false", "no", "OFF", "none"},
 		"admin: 127.0.0.1:80":      {"http://127.0.0.1:80/"},
 		"redis: 127.0.0.1:6379":    {"redis://127.0.0.1:6379"},
 		"admin-pprof: true":        {"yes", "on", "TRUE", "1"},
 		"clock-drift: 500ppm":      {"500 PPM", "0.05 %"},
-		"bpf-dir: /home/ann/bpf":   {"~/bpf", "$HOME/bpf", "${HOME}/bpf"},
 	} {
 		key, _, _ := strings.Cut(plain, ":")
 		want := mustLoad(t, with("", plain))
@@ -96,6 +94,7 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 	for _, saved := range []string{
 		"\ufeff" + strings.ReplaceAll(file, "\n", " \t\r\n"), string(wide), "---\n" + file + "---\n# the end\n", file + "...\n",
 		with("shards:", "SHARDS:\t"), with("name: b", "Name: b"), with("10.0.0.2", `" 10.0.0.2 "`), with("shards: 4", "shards: 04"),
+		with("port: 7000", "port: 7_000"), with("port: 7000", "port: 0x1b58"), with("port: 7000", "port: 7e+03"),
 		strings.Replace(with("- {name: a", "- &a {name: a"), "10.0.0.3, port: 7000", "10.0.0.3, <<: *a", 1),
 	} {
 		if got := mustLoad(t, saved); !reflect.DeepEqual(got, want) {
@@ -118,10 +117,10 @@ func TestWhatNoNodeRunsWith(t *testing.T) {
 		with("", "redis: localhost:7070"):            "admin listens at that port",
 		with("", "admin: a:1,b:1"):                   "only one address",
 		with(": data", ": data/promise-0"):           "that is a file",
-		with(": data", ": $ANODE_IS_NOT_SET/data"):   "ANODE_IS_NOT_SET is not set",
+		with(": data", ": $ANODE_IS_NOT_SET/data"):   "write the full path",
 		"```yaml\n" + good:                           "line 1 belongs to a page of Markdown",
 		with("", "stop-wait: 60"):                    "a number and a unit",
-		with("", "memory-limit: 1,5G"):               "a comma",
+		with("", "memory-limit: 1,5G"):               "such as 500MB or 2GiB",
 		with("  - {name: b", "\t- {name: b"):         "line 7 is indented with a tab",
 		with("shards: 4", "shards:4"):                "line 4 lacks a space after the colon",
 		with("shards: 4", "shards = 4"):              "line 4 has =",
@@ -139,61 +138,56 @@ func TestWhatNoNodeRunsWith(t *testing.T) {
 
 var longName = "  - {name: " + strings.Repeat("d", 30) + ", host: 10.0.0.4, port: 7000}\n"
 
-// A new node refuses these. One that has data reads them as it always did, and warns.
-func TestMisreadValues(t *testing.T) {
-	for _, c := range []struct{ file, readAs, why string }{
-		{with("shards: 4", "shards: 010"), with("shards: 4", "shards: 8"), "'shards' is 010, which YAML reads as 8: write 10"},
-		{with("cluster: 1", "cluster: 0100"), with("cluster: 1", "cluster: 64"), "YAML reads as 64"},
-		{with("cluster: 1", "cluster: 1.000"), with("", ""), "a point can separate"},
-		{with("port: 7000", "port: 07000"), with("port: 7000", "port: 3584"), "YAML reads as 3584"},
-		{with("name: b", "name: 02"), with("name: b", "name: 2"), "YAML reads as the number 2"},
-		{with("", "---\ndurability: sync"), with("", ""), "a second YAML document begins in line 9"},
-		{with("", "---\n]"), with("", ""), "after the end of the first YAML document"},
-		{with("", "Shards: 2"), with("shards: 4", "shards: 2"), "is set twice"},
-		{with("shards: 4", "shards:"), with("shards: 4", ""), "shards has no value"},
-		{with("", "admin.pprof: true"), with("", ""), "keys have no points"},
-		{with(": data", ": !env data"), with("", ""), "the YAML tag !env"},
-		{with("10.0.0.2", "http://b"), "", "this is a URL"},
-		{with("10.0.0.2", "010.0.0.2"), "", "leading zeros"},
-		{with("10.0.0.2", "fd00::2"), "", "host 10.0.0.1 is IPv4 and host fd00::2 is IPv6"},
-		{with("10.0.0.2", "0.0.0.0"), "", "at which the other nodes reach it"},
-		{strings.NewReplacer("10.0.0.1", "h", "10.0.0.2", "H.").Replace(with("", "")), "", "both listen at h:7000"},
+// These could be read in two ways, so a node refuses them whether it has data or not.
+func TestDoubtfulValuesAreRefused(t *testing.T) {
+	for file, why := range map[string]string{
+		with("shards: 4", "shards: 010"):     "'shards' is 010: YAML reads it as 8: write 10 or, if the cluster has run with this file, 8",
+		with("cluster: 1", "cluster: 0_100"): "YAML reads it as 64",
+		with("cluster: 1", "cluster: 1.000"): "in decimal digits",
+		with("port: 7000", "port: 07000"):    "YAML reads it as 3584",
+		with("name: b", "name: 02"):          "YAML reads it as the number 2",
+		with("", "---\ndurability: sync"):    "a second YAML document begins in line 9",
+		with("", "---\n]"):                   "after the end of the first YAML document",
+		with("", "Shards: 2"):                "is set twice",
+		with("shards: 4", "shards:"):         "shards has no value",
+		with("", "admin.pprof: true"):        "keys have no points",
+		with(": data", ": !env data"):        "the YAML tag !env",
+		with("10.0.0.2", "http://b"):         "this is a URL",
+		with("10.0.0.2", "010.0.0.2"):        "leading zeros",
+		with("10.0.0.2", "fd00::2"):          "host 10.0.0.1 is IPv4 and host fd00::2 is IPv6",
+		with("10.0.0.2", "0.0.0.0"):          "at which the other nodes reach it",
+
+		strings.NewReplacer("10.0.0.1", "h", "10.0.0.2", "H.").Replace(with("", "")): "both listen at h:7000",
 	} {
 		t.Chdir(t.TempDir())
-		if _, err := load(t, c.file); err == nil || !strings.Contains(err.Error(), c.why) {
-			t.Errorf("a new node: %v, want %s", err, c.why)
-		}
-		ran(t, "data", 0)
-		s := mustLoad(t, c.file)
-		wantWarning(t, s, c.why)
-		if c.readAs != "" && !reflect.DeepEqual(s.Server, mustLoad(t, c.readAs).Server) {
-			t.Errorf("%s: %+v", c.why, s.Server)
+		for _, node := range []string{"a new node", "a node with data"} {
+			if _, err := load(t, file); err == nil || !strings.Contains(err.Error(), why) {
+				t.Errorf("%s: %v, want %s", node, err, why)
+			}
+			ran(t, "data", 0)
 		}
 	}
-	// This node has more shards than 8, so it has not run with this file.
-	ran(t, "data", 9)
-	if _, err := load(t, with("shards: 4", "shards: 010")); err == nil {
-		t.Error("a node with 10 shards goes on with 8")
-	}
-	if c, err := LoadClient(write(t, "anode.yaml", with("port: 7000", "port: 07000")), nil); err != nil || c.Servers[0] != "10.0.0.1:3584" || len(c.Warnings) != 1 {
-		t.Errorf("a command does not find the node: %+v, %v", c, err)
-	}
-	if _, err := LoadClient(write(t, "client.yaml", "timeout: 1s\n---\nservers: a:1\n"), nil); err == nil {
-		t.Error("a command ignores its servers")
+	for _, file := range []string{with("port: 7000", "port: 07000"), "timeout: 1s\n---\nservers: a:1\n"} {
+		if c, err := LoadClient(write(t, "client.yaml", file), nil); err == nil {
+			t.Errorf("a command takes the servers %v from\n%s", c.Servers, file)
+		}
 	}
 }
 
+// Such a path never names a new directory, even if an empty one has that name.
 func TestADataDirectoryStaysWhereItIs(t *testing.T) {
-	t.Setenv("HOME", "/home/ann")
-	for _, written := range []string{"~/anode", "$HOME/anode", "$ANODE_IS_NOT_SET/anode", "~no-such-user/anode", "anode\r", `"anode"`} {
+	for _, written := range []string{"~/anode", "$HOME/anode", "${HOME}/anode", "~ann/anode", "a$$b", "anode\r", `"anode"`} {
 		t.Chdir(t.TempDir())
 		t.Setenv("ANODE_DATA_DIR", written)
-		if c, err := load(t, good); err == nil && c.DataDir != "/home/ann/anode" && c.DataDir != "anode" {
-			t.Errorf("a new node reads %q as %q", written, c.DataDir)
+		if err := os.MkdirAll(written, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		c, err := load(t, good)
+		if err == nil && c.DataDir != "anode" || err != nil && !strings.Contains(err.Error(), "write the full path") {
+			t.Errorf("a new node reads %q as %q: %v", written, c.DataDir, err)
 		}
 		ran(t, written, 0)
-		s := mustLoad(t, good)
-		if wantWarning(t, s, "is taken as it is written"); s.Server.DataDir != written {
+		if s := mustLoad(t, good); s.Server.DataDir != written {
 			t.Errorf("a node leaves %q for %q", written, s.Server.DataDir)
 		}
 	}

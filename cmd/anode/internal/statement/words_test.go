@@ -28,7 +28,7 @@ func TestWordsAsTyped(t *testing.T) {
 			t.Errorf("shell: %q: %+v, %v", text, got, err)
 		}
 	}
-	got, err := Parse("put a b ttl 1d12h; add n 1_000; add n 010")
+	got, err := Parse("put a b ttl 1d12h; add n 1000; add n 010")
 	if err != nil || got[0].TTL != 36*time.Hour || got[1].Number != 1000 || got[2].Number != 10 {
 		t.Errorf("%+v, %v", got, err)
 	}
@@ -38,7 +38,7 @@ func TestAmbiguousWords(t *testing.T) {
 	for text, want := range map[string]string{
 		"put colour #fff": "#fff begins a comment", `delete "a"#7`: "a space is missing", "delete 'it''s'": "a space is missing",
 		`delete a\ b`:        "does not escape a space",
-		"put a 'x\nput b y'": "not closed", "put a “x”": "typographic quote", "delete a\u00a0b": "U+00A0", "put a b ttl 1M": "minutes or months",
+		"put a 'x\nput b y'": "not closed", "put a “x”": "typographic quote", "delete a\u00a0b": "U+00A0", "put a b ttl 1M": "a number and a unit",
 	} {
 		if got, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %+v, %v; want %s", text, got, err, want)

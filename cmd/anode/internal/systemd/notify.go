@@ -7,9 +7,10 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/base/wait"
@@ -24,17 +25,7 @@ const (
 
 // notify sends a state to the service manager.
 func notify(state string) error {
-	socket := os.Getenv("NOTIFY_SOCKET")
-	if socket == "" {
-		return nil
-	}
-	// Package net turns a leading "@" into the zero byte of an abstract address.
-	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: socket, Net: "unixgram"})
-	if err != nil {
-		return fmt.Errorf("notify the service manager: %w", err)
-	}
-	defer conn.Close()
-	_, err = conn.Write([]byte(state))
+	_, err := daemon.SdNotify(false, state)
 	return err
 }
 

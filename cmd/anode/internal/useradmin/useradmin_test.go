@@ -131,7 +131,7 @@ func TestAListRestoresTheRecords(t *testing.T) {
 	psk := fmt.Sprintf("%x", a.PSK)
 	for file, want := range map[string]string{
 		"\n" + line + "\r\n": "", line + "\n" + line: "line 2: credential", line + line: "line 1: expected one record", "[" + line + "]": "expected one record",
-		"\ufeff" + line: "", strings.Join(strings.Split(line, ""), "\x00") + "\x00": "", // as Windows saves it
+		"\ufeff" + line: "", "\xff\xfe" + strings.Join(strings.Split(line, ""), "\x00") + "\x00": "", // as Windows saves it
 		strings.ReplaceAll(line, ",", ",\n"): "jq -c", strings.Repeat("x", 100_000): "too long: expected one record",
 		strings.Replace(line, `"read"`, `"raed"`, 1):              "unknown field",
 		strings.Replace(line, psk, psk[2:], 1):                    "64 hex digits",
