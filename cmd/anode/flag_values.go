@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -26,6 +27,9 @@ var (
 // variables and files. pflag alone would read 010 as 8, and refuse 7d.
 func checkFlags(cmd *cobra.Command) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if reflect.Indirect(reflect.ValueOf(f.Value)).Type().PkgPath() != reflect.TypeFor[pflag.Flag]().PkgPath() {
+			return // a type of ours reads its values itself
+		}
 		f.Value = checkedValue{f.Value, f}
 		// The help leaves out a default that is zero, and now knows it only by this text.
 		if zero, ok := map[string]string{"0s": "0", "[]": ""}[f.DefValue]; ok {
