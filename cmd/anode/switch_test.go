@@ -45,9 +45,6 @@ func mockOffloads(t *testing.T, name string, requests chan<- string) string {
 	reply.Replicas[0].Offered = replica.AllOffloads
 	reply.Replicas[0].Reads.Offered = true
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(admin.NodeStatus{Node: name})
-	})
 	mux.HandleFunc("POST /offload", func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		requests <- name + strings.TrimSpace(string(body))
@@ -61,19 +58,18 @@ func mockOffloads(t *testing.T, name string, requests chan<- string) string {
 func TestOffloadAsksTheChosenNodes(t *testing.T) {
 	t.Parallel()
 	requests := make(chan string, 8)
-	nodes := mockOffloads(t, "a", requests) + "," + mockOffloads(t, "b", requests)
+	a, b := mockOffloads(t, "a", requests), mockOffloads(t, "b", requests)
 	const state = ": offloads attached by tc to eth0\n  shard 3: none wanted, all possible\n"
 	for _, c := range []struct {
 		args, sent, printed string
 		exit                int
 	}{
-		{"on", `a{"offloads":"all"}b{"offloads":"all"}`, "node a" + state + "node b" + state, 0},
-		{"off --only ACK,quorum --shard 0 --node b", `b{"shard":0,"offloads":"ack,quorum","off":true}`, "node b" + state, 0},
-		{"on --node a -o json", `a{"offloads":"all"}`, `"attach_mode":"tc"`, 0},
-		{"on --node c", "", "is named c\n", 1},
-		{"on --only fast", "", "anode: --only: ", 1},
+		{"on --admin " + a + "," + b, `a{"offloads":"all"}b{"offloads":"all"}`, "node a" + state + "node b" + state, 0},
+		{"off --only ACK,quorum --shard 0 --admin " + b, `b{"shard":0,"offloads":"ack,quorum","off":true}`, "node b" + state, 0},
+		{"on -o json --admin " + a, `a{"offloads":"all"}`, `"attach_mode":"tc"`, 0},
+		{"on --only fast --admin " + a, "", "anode: --only: ", 1},
 	} {
-		out, errs, exit := run(t, strings.Fields("offload "+c.args+" --admin "+nodes)...)
+		out, errs, exit := run(t, strings.Fields("offload "+c.args)...)
 		sent := ""
 		for len(requests) > 0 {
 			sent += <-requests
