@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -136,7 +137,7 @@ func (e *echo) answer(f *wire.Frame) {
 		var open txn.OpenSession
 		kind = wire.KindSessionReply
 		must(e.t, txn.OpenSessionBody.Decode(f.Body, &open))
-		e.body = txn.SessionReplyBody.Append(e.body[:0], &txn.SessionReply{Client: open.Client, First: open.First, Session: 1})
+		e.body = txn.SessionReplyBody.Append(e.body[:0], &txn.SessionReply{Level: feature.Newest, Client: open.Client, First: open.First, Session: 1})
 	case wire.KindRead:
 		kind = wire.KindReadReply
 		keep := e.read.Keys

@@ -63,7 +63,7 @@ func firstFailureIsNamed(t *testing.T) (wrong string) {
 	for _, c := range []struct {
 		shards int
 		level  wire.Level
-	}{{1, feature.Newest}, {4, feature.Newest}, {4, feature.Operations - 1}} {
+	}{{1, feature.Newest}, {4, feature.Newest}, {4, feature.Oldest}} {
 		synctest.Test(t, func(t *testing.T) {
 			db, ctx := newFakeAt(t, c.shards, c.level).open(), within(t, patience)
 			for _, k := range conditionKeys {

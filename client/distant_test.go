@@ -1,7 +1,6 @@
 package client_test
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math/rand"
@@ -51,8 +50,6 @@ type sites struct {
 	between func(a, b int) time.Duration
 	// disks has the time of a write at each node. With it, the durability is sync.
 	disks []time.Duration
-	// levels has the shards that stay below the newest feature level.
-	levels map[wire.GroupID]wire.Level
 	// ahead has the shards whose wall clocks are ahead.
 	ahead map[wire.GroupID]time.Duration
 	// transactionTimeout is that of the leaders; 0 is the default.
@@ -110,7 +107,7 @@ func (d *distant) start(addrs [][]wire.Addr, g wire.GroupID, self wire.ReplicaID
 	core, err := paxos.New(paxos.Config{
 		Cluster: 77, Group: g, Self: self, Replicas: n, Timing: paxos.DefaultTiming(), Limits: paxos.DefaultLimits(), Journal: true,
 		AwaitSync: d.disks != nil, HoldsReplies: true,
-		Levels: paxos.Levels{Known: feature.Newest, Allowed: cmp.Or(d.levels[g], feature.Newest)},
+		Levels: paxos.Levels{Known: feature.Newest, Allowed: feature.Newest},
 		Rand:   rand.New(rand.NewSource(int64(self))),
 	}, promise, clock())
 	d.must(err)

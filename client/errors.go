@@ -64,8 +64,8 @@ var (
 	// wrong then. [Client.Snapshot] and reads of the present do not depend on clocks. It also
 	// means that a stamp is more than a second ahead of a shard's clocks, see [StampTo].
 	ErrClock = errors.New("the shard cannot tell what it held at that time of day")
-	// ErrUnsupported means that the request needs a feature that a shard does not have yet, for
-	// example during an upgrade. Nothing was applied.
+	// ErrUnsupported means that the request needs a feature that the cluster does not have, such as
+	// users without encryption, or one above the setting feature-level. Nothing was applied.
 	ErrUnsupported = errors.New("not supported yet")
 	// ErrDenied means that the user has no permission for a key, or that its credential is revoked.
 	// The error text names the user and the key. Nothing was applied, and retrying does not help
@@ -244,12 +244,11 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 // The kinds of errors for the results of calls, and for the reasons of rejections.
 var (
 	resultKinds = map[coordinator.Result]error{
-		coordinator.ResultConflict:    ErrConflict,
-		coordinator.ResultUnsupported: errUnsupported,
-		coordinator.ResultUnknown:     ErrOutcomeUnknown,
-		coordinator.ResultForgotten:   ErrOutcomeUnknown,
-		coordinator.ResultOverloaded:  ErrOverloaded,
-		coordinator.ResultMismatch:    ErrInternal,
+		coordinator.ResultConflict:   ErrConflict,
+		coordinator.ResultUnknown:    ErrOutcomeUnknown,
+		coordinator.ResultForgotten:  ErrOutcomeUnknown,
+		coordinator.ResultOverloaded: ErrOverloaded,
+		coordinator.ResultMismatch:   ErrInternal,
 	}
 	rejectionKinds = map[txn.Reason]error{
 		txn.ReasonTooLarge:    ErrTooLarge,

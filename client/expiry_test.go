@@ -4,14 +4,10 @@ import (
 	"context"
 	"errors"
 	"math"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 func expiryOf(t *testing.T, db *client.Client, key string) time.Time {
@@ -125,84 +121,34 @@ func TestATimeToLiveMustBePositive(t *testing.T) {
 	}
 }
 
-func TestExpiryDuringAnUpgrade(t *testing.T) {
-	f := newFakeAt(t, 1, feature.Expiry-1)
-	db, ctx := f.open(), within(t, patience)
-	if err := db.Put(ctx, "k", nil, client.WithTTL(time.Hour)); !errors.Is(err, client.ErrUnsupported) {
-		t.Errorf("before the upgrade: %v", err)
-	}
-	if _, err := db.Get(ctx, "k"); !errors.Is(err, client.ErrNotFound) {
-		t.Errorf("the refused key: %v", err)
-	}
-	f.on(0, func(g *fakeGroup) { g.SetLevel(feature.Expiry) })
-	must(t, db.Put(ctx, "k", nil, client.WithTTL(time.Hour)))
-}
-
-func TestExpiryInANewCluster(t *testing.T) {
-	f, asked := newFakeAt(t, 1, feature.First), 0
-	f.on(0, func(g *fakeGroup) {
-		g.watch = func(wire.Frame) {
-			if asked++; asked == 4 {
-				g.SetLevel(feature.Expiry)
-			}
-		}
-	})
-	db := f.open()
-	must(t, second(db.PutIfAbsent(within(t, patience), "k", nil, client.WithTTL(time.Hour))))
-	if expiryOf(t, db, "k").IsZero() {
-		t.Error("the key never expires")
-	}
-}
-
-// With `feature-level: 1` a shard is not new, so a call has nothing to wait for.
-func TestCallsDoNotWaitForAShardThatStaysAtTheFirstLevel(t *testing.T) {
-	runInBubble(t, "capped", func(t *testing.T) {
-		f := newFakeAt(t, 1, feature.First)
-		f.on(0, func(g *fakeGroup) { g.SetLevel(feature.First) })
-		db, ctx := f.open(), within(t, patience)
-		err := db.Put(ctx, "k", nil, client.WithTTL(time.Hour))
-		if !errors.Is(err, client.ErrUnsupported) || ctx.Err() != nil || !strings.Contains(err.Error(), "is at level 1") {
-			t.Errorf("a key with an expiry: %v", err)
-		}
-		if level, err := link.Client(db).Level(ctx); level != feature.First || err != nil {
-			t.Errorf("the level is %d: %v", level, err)
-		}
-		f.on(0, func(g *fakeGroup) { g.SetLevel(feature.Expiry) })
-		must(t, db.Put(ctx, "k", nil, client.WithTTL(time.Hour)))
-	})
-}
-
-// Below the feature level, the client reads the key and adds.
 func TestAnAdditionGivesANewKeyItsExpiry(t *testing.T) {
-	for _, level := range []wire.Level{feature.Whole - 1, feature.Whole} {
-		db, ctx := newFakeAt(t, 2, level).open(), within(t, patience)
-		first, later := time.Now().Add(time.Hour), client.WithTTL(9*time.Hour)
-		must(t, second(db.AddExpiring(ctx, "alone", 1, client.ExpiresAt(first))))
-		before := db.Stats().Operations
-		if sum, err := db.AddExpiring(ctx, "alone", 2, later); sum != 3 || err != nil {
-			t.Errorf("the sum is %d: %v", sum, err)
+	db, ctx := newFake(t, 2).open(), within(t, patience)
+	first, later := time.Now().Add(time.Hour), client.WithTTL(9*time.Hour)
+	must(t, second(db.AddExpiring(ctx, "alone", 1, client.ExpiresAt(first))))
+	before := db.Stats().Operations
+	if sum, err := db.AddExpiring(ctx, "alone", 2, later); sum != 3 || err != nil {
+		t.Errorf("the sum is %d: %v", sum, err)
+	}
+	if n := db.Stats().Operations - before; n != 1 {
+		t.Errorf("an addition takes %d operations", n)
+	}
+	must(t, errors.Join(db.Put(ctx, "permanent", []byte("1")), db.Put(ctx, "deleted", nil, later)))
+	must(t, db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+		must(t, tx.Delete(ctx, "deleted"))
+		for _, key := range []string{"twice", "read", "appended", "deleted", "permanent"} {
+			must(t, tx.AddExpiring(ctx, key, 1, client.ExpiresAt(first)))
 		}
-		if n := db.Stats().Operations - before; n != 1 && level == feature.Whole {
-			t.Errorf("an addition takes %d operations", n)
+		if at, err := tx.Expires(ctx, "read"); !at.Equal(first) {
+			t.Errorf("the transaction sees the expiry %v: %v", at, err)
 		}
-		must(t, errors.Join(db.Put(ctx, "permanent", []byte("1")), db.Put(ctx, "deleted", nil, later)))
-		must(t, db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
-			must(t, tx.Delete(ctx, "deleted"))
-			for _, key := range []string{"twice", "read", "appended", "deleted", "permanent"} {
-				must(t, tx.AddExpiring(ctx, key, 1, client.ExpiresAt(first)))
-			}
-			if at, err := tx.Expires(ctx, "read"); !at.Equal(first) {
-				t.Errorf("the transaction sees the expiry %v: %v", at, err)
-			}
-			return errors.Join(tx.AddExpiring(ctx, "twice", 1, later), tx.Append(ctx, "appended", []byte("0")))
-		}))
-		for key, want := range map[string]time.Time{"alone": first, "twice": first, "read": first, "appended": first, "deleted": first, "permanent": {}} {
-			if got := expiryOf(t, db, key); !got.Equal(want) {
-				t.Errorf("level %d: %s expires at %v, want %v", level, key, got, want)
-			}
+		return errors.Join(tx.AddExpiring(ctx, "twice", 1, later), tx.Append(ctx, "appended", []byte("0")))
+	}))
+	for key, want := range map[string]time.Time{"alone": first, "twice": first, "read": first, "appended": first, "deleted": first, "permanent": {}} {
+		if got := expiryOf(t, db, key); !got.Equal(want) {
+			t.Errorf("%s expires at %v, want %v", key, got, want)
 		}
-		if _, err := db.AddExpiring(ctx, "k", 1, client.WithTTL(0)); !errors.Is(err, client.ErrInvalid) {
-			t.Errorf("without a time to live: %v", err)
-		}
+	}
+	if _, err := db.AddExpiring(ctx, "k", 1, client.WithTTL(0)); !errors.Is(err, client.ErrInvalid) {
+		t.Errorf("without a time to live: %v", err)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -125,39 +124,12 @@ func testALostPrepareIsUnknownUntilItIsRefused(t *testing.T) {
 	}
 }
 
-// Below feature level 17 the client cannot withdraw the other vote.
-func TestALostVoteIsUnknownUntilItIsHeard(t *testing.T) {
-	f := newFakeAt(t, 2, feature.Withdraw-1)
-	db := f.open()
-	a, b := f.keyAt(0, "a"), f.keyAt(1, "b")
-	must(t, db.Put(t.Context(), a, nil))
-	must(t, db.Put(t.Context(), b, nil))
-	lost := f.lose(1, wire.KindTxnReply)
-	err := db.Update(lost.timeout(t.Context()), func(ctx context.Context, tx *client.Txn) error {
-		return putBoth(ctx, tx, a, b)
-	})
-	if !errors.Is(err, client.ErrOutcomeUnknown) {
-		t.Fatal(err)
-	}
-	id := asError(t, err).Txn
-	if got, err := db.Outcome(lost.timeout(t.Context()), id); err != nil || got != client.Pending {
-		t.Errorf("%v, %v before the vote can be heard", got, err)
-	}
-	f.found(1)
-	if got, err := db.Outcome(within(t, patience), id); err != nil || got != client.Committed {
-		t.Errorf("%v, %v: both had voted yes", got, err)
-	}
-	if v, err := db.Get(within(t, patience), b); err != nil || string(v) != "new" {
-		t.Errorf("%q, %v", v, err)
-	}
-}
-
 // The outcome of a transaction is known while its client may ask for it. After the shards have
 // forgotten a commit, nobody hears that it was aborted.
 func TestAForgottenCommitIsNotToldAsAFailure(t *testing.T) {
-	f := newFakeAt(t, 2, feature.Withdraw-1) // so that the commit outlasts its caller
+	f := newFake(t, 2)
 	db, other := f.open(), f.open()
-	a, b := f.keyAt(0, "a"), f.keyAt(1, "b")
+	a, b := f.keyAt(1, "a"), f.keyAt(1, "b") // in one shard, so that the commit outlasts its caller
 	must(t, db.Put(t.Context(), a, nil))
 	must(t, db.Put(t.Context(), b, nil))
 	lost := f.lose(1, wire.KindTxnReply)

@@ -11,6 +11,7 @@ import (
 	"github.com/anodekv/anode/internal/txn/gate"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
@@ -72,7 +73,11 @@ func (c linkedClient) setGate(ctx context.Context, call *conn.GateCall) (gate.Ga
 	}
 	defer c.conn.Release(k)
 	if k.Done.Result != coordinator.ResultValues {
-		return gate.Gate{}, c.failureOf(ctx, k, op, "")
+		err := c.failureOf(ctx, k, op, "")
+		if e, ok := asError(err); ok && k.Done.Cause.Reason == txn.ReasonMalformed { // the shard's level is pinned
+			e.Kind = ErrUnsupported
+		}
+		return gate.Gate{}, err
 	}
 	if call.Restore != 0 && call.After != call.Wanted {
 		return call.After, link.ErrOtherRestore

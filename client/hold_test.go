@@ -1,24 +1,13 @@
 package client_test
 
 import (
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/txn"
 )
-
-func TestALargeValueNamesItsLevel(t *testing.T) {
-	err := newFakeAt(t, 1, feature.Large-1).open().Put(within(t, time.Minute), "k", make([]byte, txn.BasicValueBytes+1))
-	if _, ok := errors.AsType[*txn.LimitError](err); !ok || !errors.Is(err, client.ErrTooLarge) || !strings.Contains(err.Error(), "level 11") {
-		t.Error(err)
-	}
-}
 
 func TestAScanSortsManyOwnWrites(t *testing.T) {
 	const n = 3500

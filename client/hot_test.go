@@ -17,8 +17,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -139,30 +137,6 @@ var hotScenarios = []struct {
 				return errors.Join(second(tx.Expires(ctx, h.key)), h.put(ctx, tx))
 			})
 	}},
-	{"the client evaluates for an older shard with committed values", "commit-reads-tentative", func(h *hotCluster) error {
-		h.distant = newDistantAt(h.t.(*testing.T), 2, 3, h.trip, sites{levels: map[wire.GroupID]wire.Level{1: feature.HotKeys - 1}})
-		db, rival := h.open(), h.open()
-		var failures error
-		for lag := h.trip / 8; lag < 8*h.trip; lag += h.trip / 4 { // so it meets each step of the commit
-			db.Heat(h.key)
-			rival.Heat(h.key)
-			var front sync.WaitGroup
-			front.Go(func() {
-				time.Sleep(lag)
-				_ = rival.Update(h.ctx, func(ctx context.Context, tx *client.Txn) error { // it announces 1, and fails
-					return cmp.Or(raise(ctx, tx, h.key), h.failElsewhere(ctx, tx))
-				}, client.Pipelined())
-			})
-			time.Sleep(2 * h.trip)
-			err := db.Update(h.ctx, func(ctx context.Context, tx *client.Txn) error {
-				return cmp.Or(tx.AddWithin(ctx, h.key, 0, 0, 0), tx.AddWithin(ctx, h.otherKey(), 1, 0, 1))
-			}, client.Pipelined())
-			failures = cmp.Or(failures, err)
-			front.Wait()
-			time.Sleep(10 * h.trip)
-		}
-		return failures
-	}},
 	{"all calls end beside a pipeline with failures, and none is lost", "every-run-pipelined", func(h *hotCluster) error {
 		var raised, longest atomic.Int64
 		callers := h.callers(8, 1)
@@ -281,13 +255,13 @@ var hotScenarios = []struct {
 		}
 		return nil
 	}},
-	{"bounds hold at each level", "bounds-only-at-the-end put-lifts-bounds bounds-sent-below-level", func(h *hotCluster) error {
-		return errors.Join(checkBounds(h.t, feature.HotKeys), checkBounds(h.t, feature.HotKeys-1))
+	{"bounds hold", "bounds-only-at-the-end put-lifts-bounds", func(h *hotCluster) error {
+		return checkBounds(h.t)
 	}},
 }
 
-func checkBounds(t testing.TB, level wire.Level) error {
-	f := newFakeAt(t, 2, level)
+func checkBounds(t testing.TB) error {
+	f := newFake(t, 2)
 	db, ctx, from, to := f.open(), within(t, patience), f.keyAt(0, "from"), f.keyAt(1, "to")
 	if sum, err := db.AddWithin(ctx, from, 10, 0, 10); sum != 10 || err != nil {
 		return fmt.Errorf("the first sum is %d: %v", sum, err)
@@ -309,7 +283,7 @@ func checkBounds(t testing.TB, level wire.Level) error {
 	} {
 		if e, ok := errors.AsType[*client.Error](err); !ok || !errors.Is(err, client.ErrConditionFailed) || e.Key != from ||
 			!strings.Contains(err.Error(), "the sum would not be") {
-			return fmt.Errorf("excess %d at level %d: %v", i, level, err)
+			return fmt.Errorf("excess %d: %v", i, err)
 		}
 	}
 	if _, err := db.AddWithin(ctx, from, 1, 1, 0); !errors.Is(err, client.ErrInvalid) {

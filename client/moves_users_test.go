@@ -30,7 +30,7 @@ func TestUsersAndMonitorsAcrossAMove(t *testing.T) {
 	must(t, err)
 	defer monitor.Close()
 	root, secret, key := open(cluster.ClientKey()), [wire.KeySize]byte{1}, new(split).key(1, "bill")
-	must(t, root.Put(ctx, key, nil, client.WithTTL(time.Hour))) // it waits for the feature level
+	must(t, root.Put(ctx, key, nil, client.WithTTL(time.Hour)))
 	credential := login.NewCredential(secret)
 	user := credential.Record("billing", rights.Rights{Write: []string{key}})
 	must(t, users.Write(ctx, root, user))

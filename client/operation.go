@@ -186,15 +186,10 @@ func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {
 	return nil
 }
 
-// commit commits the transaction. If a shard does not evaluate operations yet, the client does.
+// commit commits the transaction.
 func (t *Txn) commit(ctx context.Context) (err error) {
 	for again := true; again; {
 		again, err = t.firstFailure(ctx, t.contention.sendWrites(ctx, t.sender(), &t.buffer))
-	}
-	if hasKind(err, errUnsupported) {
-		if err = t.evaluate(ctx); err == nil {
-			err = t.send(ctx, true)
-		}
 	}
 	if hasKind(err, ErrConditionFailed, ErrNotNumber, ErrTooLarge, ErrDenied) && t.hasRead() && t.hasWritten() {
 		// The key or the argument of the write may follow from a value that is outdated.
@@ -255,35 +250,6 @@ func (t *Txn) Sum(key string) int64 {
 
 var errEarlySum = errors.New("Sum was called before the commit, which determines the sum: call it afterwards, " +
 	"or use Get after the addition to read the sum within the transaction")
-
-// evaluate reads the keys of all operations and replaces these by their results.
-func (t *Txn) evaluate(ctx context.Context) error {
-	for i := range t.entries {
-		if e := &t.entries[i]; e.write.IsStrict() { // its sum would be unknown
-			return newError("commit", e.key, ErrUnsupported, errUnsupported)
-		}
-	}
-	if first, err := t.checkConditions(ctx, t.order.last); err != nil {
-		return err
-	} else if first != nil {
-		return first
-	}
-	for i := range t.entries {
-		e := &t.entries[i]
-		if !e.written {
-			continue
-		}
-		set, why := e.write.Evaluate(e.value, e.found, e.expiry())
-		if why != 0 {
-			return operationError("commit", e.key, why)
-		}
-		e.write = set
-	}
-	return nil
-}
-
-// errUnsupported means that a shard does not evaluate operations yet. Nothing was sent.
-var errUnsupported = errors.New("the shard has an older feature level")
 
 // operationError returns the error for an operation that cannot be executed.
 func operationError(op, key string, why txn.Failure) *Error {

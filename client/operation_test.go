@@ -14,120 +14,108 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// eachLevel runs a test against shards that evaluate operations and against older ones, for which
-// the client evaluates them.
-func eachLevel(t *testing.T, test func(t *testing.T, f *fake)) {
-	for _, level := range []wire.Level{feature.Newest, feature.Operations - 1} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) { test(t, newFakeAt(t, 3, level)) })
-	}
-}
-
 func TestOperationsOfOneKey(t *testing.T) {
-	eachLevel(t, func(t *testing.T, f *fake) {
-		db, ctx := f.open(), within(t, patience)
-		for _, want := range []int64{5, 10} {
-			if sum, err := db.Add(ctx, "n", 5); sum != want || err != nil {
-				t.Errorf("the sum is %d, want %d: %v", sum, want, err)
-			}
+	f := newFake(t, 3)
+	db, ctx := f.open(), within(t, patience)
+	for _, want := range []int64{5, 10} {
+		if sum, err := db.Add(ctx, "n", 5); sum != want || err != nil {
+			t.Errorf("the sum is %d, want %d: %v", sum, want, err)
 		}
-		if _, err := db.Add(ctx, "n", math.MaxInt64); !errors.Is(err, client.ErrTooLarge) {
-			t.Errorf("a sum of more than 64 bits: %v", err)
+	}
+	if _, err := db.Add(ctx, "n", math.MaxInt64); !errors.Is(err, client.ErrTooLarge) {
+		t.Errorf("a sum of more than 64 bits: %v", err)
+	}
+	must(t, db.Append(ctx, "text", []byte("one")))
+	must(t, db.Append(ctx, "text", []byte(" two")))
+	if _, err := db.Add(ctx, "text", 1); !errors.Is(err, client.ErrNotNumber) || !strings.HasPrefix(err.Error(), `anode: add "text"`) {
+		t.Errorf("a sum of a text: %v", err)
+	}
+	for i, want := range []bool{true, false} {
+		if stored, err := db.PutIfAbsent(ctx, "once", []byte(fmt.Sprint(i))); stored != want || err != nil {
+			t.Errorf("put %d: %v, %v", i, stored, err)
 		}
-		must(t, db.Append(ctx, "text", []byte("one")))
-		must(t, db.Append(ctx, "text", []byte(" two")))
-		if _, err := db.Add(ctx, "text", 1); !errors.Is(err, client.ErrNotNumber) || !strings.HasPrefix(err.Error(), `anode: add "text"`) {
-			t.Errorf("a sum of a text: %v", err)
+	}
+	for key, want := range map[string]string{"n": "10", "text": "one two", "once": "0"} {
+		if v, err := db.Get(ctx, key); string(v) != want || err != nil {
+			t.Errorf("%s is %q, want %q: %v", key, v, want, err)
 		}
-		for i, want := range []bool{true, false} {
-			if stored, err := db.PutIfAbsent(ctx, "once", []byte(fmt.Sprint(i))); stored != want || err != nil {
-				t.Errorf("put %d: %v, %v", i, stored, err)
-			}
+	}
+	for what, err := range map[string]error{
+		"add": second(db.Add(ctx, "", 1)), "append": db.Append(ctx, "", nil), "put": second(db.PutIfAbsent(ctx, "", nil)),
+	} {
+		if !errors.Is(err, client.ErrInvalid) {
+			t.Errorf("%s without a key: %v", what, err)
 		}
-		for key, want := range map[string]string{"n": "10", "text": "one two", "once": "0"} {
-			if v, err := db.Get(ctx, key); string(v) != want || err != nil {
-				t.Errorf("%s is %q, want %q: %v", key, v, want, err)
-			}
-		}
-		for what, err := range map[string]error{
-			"add": second(db.Add(ctx, "", 1)), "append": db.Append(ctx, "", nil), "put": second(db.PutIfAbsent(ctx, "", nil)),
-		} {
-			if !errors.Is(err, client.ErrInvalid) {
-				t.Errorf("%s without a key: %v", what, err)
-			}
-		}
-	})
+	}
 }
 
 // All operations of a transaction take effect or none, on whichever shards they are.
 func TestOperationsOfATransaction(t *testing.T) {
-	eachLevel(t, func(t *testing.T, f *fake) {
-		db, ctx := f.open(), within(t, patience)
-		order := func(name string) error {
-			return db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
-				return errors.Join(tx.PutIfAbsent(ctx, f.keyAt(0, name), []byte("order")), tx.Add(ctx, f.keyAt(1, "orders"), 1),
-					tx.Append(ctx, f.keyAt(2, "names"), []byte(name)))
-			})
-		}
-		must(t, order("a"))
-		must(t, order("b"))
-		if err := order("a"); !errors.Is(err, client.ErrConditionFailed) {
-			t.Errorf("the same order again: %v", err)
-		}
-		tx := db.Begin()
-		wantValue(t, tx, f.keyAt(1, "orders"), "2")
-		wantValue(t, tx, f.keyAt(2, "names"), "ab")
-		must(t, tx.CompareAndSwap(ctx, f.keyAt(1, "orders"), []byte("2"), nil))
-		must(t, tx.Commit(ctx))
-		if _, err := db.Get(ctx, f.keyAt(1, "orders")); !errors.Is(err, client.ErrNotFound) {
-			t.Errorf("a swapped key: %v", err)
-		}
-	})
+	f := newFake(t, 3)
+	db, ctx := f.open(), within(t, patience)
+	order := func(name string) error {
+		return db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+			return errors.Join(tx.PutIfAbsent(ctx, f.keyAt(0, name), []byte("order")), tx.Add(ctx, f.keyAt(1, "orders"), 1),
+				tx.Append(ctx, f.keyAt(2, "names"), []byte(name)))
+		})
+	}
+	must(t, order("a"))
+	must(t, order("b"))
+	if err := order("a"); !errors.Is(err, client.ErrConditionFailed) {
+		t.Errorf("the same order again: %v", err)
+	}
+	tx := db.Begin()
+	wantValue(t, tx, f.keyAt(1, "orders"), "2")
+	wantValue(t, tx, f.keyAt(2, "names"), "ab")
+	must(t, tx.CompareAndSwap(ctx, f.keyAt(1, "orders"), []byte("2"), nil))
+	must(t, tx.Commit(ctx))
+	if _, err := db.Get(ctx, f.keyAt(1, "orders")); !errors.Is(err, client.ErrNotFound) {
+		t.Errorf("a swapped key: %v", err)
+	}
 }
 
 // A transaction sees what its operations come to, also if it combines them.
 func TestATransactionReadsItsOperations(t *testing.T) {
-	eachLevel(t, func(t *testing.T, f *fake) {
-		db, ctx := f.open(), within(t, patience)
-		must(t, db.Put(ctx, "n", []byte("40")))
-		must(t, db.Put(ctx, "text", []byte("a")))
-		must(t, db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
-			must(t, tx.Add(ctx, "n", 1))
-			must(t, tx.Add(ctx, "n", 1))
-			wantValue(t, tx, "n", "42")
-			must(t, tx.Append(ctx, "n", []byte("0")))
-			wantValue(t, tx, "n", "420")
-			must(t, tx.PutIfAbsent(ctx, "new", []byte("1")))
-			wantValue(t, tx, "new", "1")
-			must(t, tx.Add(ctx, "new", 1))
-			must(t, tx.Append(ctx, "text", []byte("b")))
-			var all []string
-			for pair, err := range tx.Scan(ctx, client.ScanOptions{}) {
-				must(t, err)
-				all = append(all, pair.Key+"="+string(pair.Value))
-			}
-			if got := strings.Join(all, " "); got != "n=420 new=2 text=ab" {
-				t.Errorf("a scan returns %s", got)
-			}
-			return nil
-		}))
-		for key, want := range map[string]string{"n": "420", "new": "2", "text": "ab"} {
-			if v, err := db.Get(ctx, key); string(v) != want || err != nil {
-				t.Errorf("%s is %q, want %q: %v", key, v, want, err)
-			}
+	f := newFake(t, 3)
+	db, ctx := f.open(), within(t, patience)
+	must(t, db.Put(ctx, "n", []byte("40")))
+	must(t, db.Put(ctx, "text", []byte("a")))
+	must(t, db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+		must(t, tx.Add(ctx, "n", 1))
+		must(t, tx.Add(ctx, "n", 1))
+		wantValue(t, tx, "n", "42")
+		must(t, tx.Append(ctx, "n", []byte("0")))
+		wantValue(t, tx, "n", "420")
+		must(t, tx.PutIfAbsent(ctx, "new", []byte("1")))
+		wantValue(t, tx, "new", "1")
+		must(t, tx.Add(ctx, "new", 1))
+		must(t, tx.Append(ctx, "text", []byte("b")))
+		var all []string
+		for pair, err := range tx.Scan(ctx, client.ScanOptions{}) {
+			must(t, err)
+			all = append(all, pair.Key+"="+string(pair.Value))
 		}
-		err := db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
-			must(t, tx.Put(ctx, "n", []byte("many")))
-			_ = tx.Add(ctx, "n", 1)
-			return nil
-		})
-		if !errors.Is(err, client.ErrNotNumber) {
-			t.Errorf("the commit after an addition that failed: %v", err)
+		if got := strings.Join(all, " "); got != "n=420 new=2 text=ab" {
+			t.Errorf("a scan returns %s", got)
 		}
+		return nil
+	}))
+	for key, want := range map[string]string{"n": "420", "new": "2", "text": "ab"} {
+		if v, err := db.Get(ctx, key); string(v) != want || err != nil {
+			t.Errorf("%s is %q, want %q: %v", key, v, want, err)
+		}
+	}
+	err := db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+		must(t, tx.Put(ctx, "n", []byte("many")))
+		_ = tx.Add(ctx, "n", 1)
+		return nil
 	})
+	if !errors.Is(err, client.ErrNotNumber) {
+		t.Errorf("the commit after an addition that failed: %v", err)
+	}
 }
 
 // Operations meet no conflicts. One that fails because of an outdated read is a conflict.

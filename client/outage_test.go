@@ -27,13 +27,11 @@ const (
 	allShards
 )
 
-// publicCall is a call whose keys begin with a hash tag. One with newLevel needs more than the
-// first feature level.
+// publicCall is a call whose keys begin with a hash tag.
 type publicCall struct {
-	name     string
-	needs    int
-	newLevel bool
-	do       func(ctx context.Context, db *client.Client, tag string) error
+	name  string
+	needs int
+	do    func(ctx context.Context, db *client.Client, tag string) error
 }
 
 func publicCalls() []publicCall {
@@ -58,30 +56,30 @@ func publicCalls() []publicCall {
 		return l.Release()
 	}
 	return []publicCall{
-		{"Ping", noShard, false, func(ctx ctx, db db, _ string) error { return db.Ping(ctx) }},
-		{"Now", noShard, false, func(ctx ctx, db db, _ string) error { return errorOf(db.Now(ctx)) }},
-		{"NowFor", ownShard, false, func(ctx ctx, db db, k string) error { return errorOf(db.NowFor(ctx, k)) }},
-		{"Get", ownShard, false, func(ctx ctx, db db, k string) error { return absent(errorOf(db.Get(ctx, k))) }},
-		{"GetMulti", ownShard, false, func(ctx ctx, db db, k string) error { return errorOf(db.GetMulti(ctx, k, k+"b")) }},
-		{"Put", ownShard, false, func(ctx ctx, db db, k string) error { return db.Put(ctx, k, v) }},
-		{"Put with a TTL", ownShard, true, func(ctx ctx, db db, k string) error { return db.Put(ctx, k, v, ttl) }},
-		{"Put of a large value", ownShard, true, func(ctx ctx, db db, k string) error {
+		{"Ping", noShard, func(ctx ctx, db db, _ string) error { return db.Ping(ctx) }},
+		{"Now", noShard, func(ctx ctx, db db, _ string) error { return errorOf(db.Now(ctx)) }},
+		{"NowFor", ownShard, func(ctx ctx, db db, k string) error { return errorOf(db.NowFor(ctx, k)) }},
+		{"Get", ownShard, func(ctx ctx, db db, k string) error { return absent(errorOf(db.Get(ctx, k))) }},
+		{"GetMulti", ownShard, func(ctx ctx, db db, k string) error { return errorOf(db.GetMulti(ctx, k, k+"b")) }},
+		{"Put", ownShard, func(ctx ctx, db db, k string) error { return db.Put(ctx, k, v) }},
+		{"Put with a TTL", ownShard, func(ctx ctx, db db, k string) error { return db.Put(ctx, k, v, ttl) }},
+		{"Put of a large value", ownShard, func(ctx ctx, db db, k string) error {
 			return db.Put(ctx, k, make([]byte, txn.BasicValueBytes+1))
 		}},
-		{"Delete", ownShard, false, func(ctx ctx, db db, k string) error { return db.Delete(ctx, k) }},
-		{"DeletePrefix", ownShard, false, func(ctx ctx, db db, k string) error { return errorOf(db.DeletePrefix(ctx, k)) }},
-		{"Add", ownShard, false, func(ctx ctx, db db, k string) error { return errorOf(db.Add(ctx, k, 1)) }},
-		{"AddWithin", ownShard, false, func(ctx ctx, db db, k string) error { return errorOf(db.AddWithin(ctx, k, 1, 0, 9)) }},
-		{"AddExpiring", ownShard, true, func(ctx ctx, db db, k string) error { return errorOf(db.AddExpiring(ctx, k, 1, ttl)) }},
-		{"Append", ownShard, false, func(ctx ctx, db db, k string) error { return db.Append(ctx, k, v) }},
-		{"PutIfAbsent", ownShard, false, func(ctx ctx, db db, k string) error { return errorOf(db.PutIfAbsent(ctx, k, v)) }},
-		{"CompareAndSwap", ownShard, false, func(ctx ctx, db db, k string) error { return errorOf(db.CompareAndSwap(ctx, k, nil, v)) }},
-		{"Update", ownShard, false, func(ctx ctx, db db, k string) error { return inUpdate(readAndWrite)(ctx, db, k, k+"b") }},
-		{"View", ownShard, false, func(ctx ctx, db db, k string) error { return db.View(ctx, read(k)) }},
-		{"View of the past", ownShard, false, func(ctx ctx, db db, k string) error {
+		{"Delete", ownShard, func(ctx ctx, db db, k string) error { return db.Delete(ctx, k) }},
+		{"DeletePrefix", ownShard, func(ctx ctx, db db, k string) error { return errorOf(db.DeletePrefix(ctx, k)) }},
+		{"Add", ownShard, func(ctx ctx, db db, k string) error { return errorOf(db.Add(ctx, k, 1)) }},
+		{"AddWithin", ownShard, func(ctx ctx, db db, k string) error { return errorOf(db.AddWithin(ctx, k, 1, 0, 9)) }},
+		{"AddExpiring", ownShard, func(ctx ctx, db db, k string) error { return errorOf(db.AddExpiring(ctx, k, 1, ttl)) }},
+		{"Append", ownShard, func(ctx ctx, db db, k string) error { return db.Append(ctx, k, v) }},
+		{"PutIfAbsent", ownShard, func(ctx ctx, db db, k string) error { return errorOf(db.PutIfAbsent(ctx, k, v)) }},
+		{"CompareAndSwap", ownShard, func(ctx ctx, db db, k string) error { return errorOf(db.CompareAndSwap(ctx, k, nil, v)) }},
+		{"Update", ownShard, func(ctx ctx, db db, k string) error { return inUpdate(readAndWrite)(ctx, db, k, k+"b") }},
+		{"View", ownShard, func(ctx ctx, db db, k string) error { return db.View(ctx, read(k)) }},
+		{"View of the past", ownShard, func(ctx ctx, db db, k string) error {
 			return db.View(ctx, read(k), client.Staleness(time.Millisecond))
 		}},
-		{"scan of the past", ownShard, false, func(outer ctx, db db, k string) error {
+		{"scan of the past", ownShard, func(outer ctx, db db, k string) error {
 			return db.View(outer, func(ctx ctx, tx *client.Txn) error {
 				for _, err := range tx.Scan(ctx, client.ScanOptions{Prefix: k}) {
 					return err
@@ -89,46 +87,46 @@ func publicCalls() []publicCall {
 				return nil
 			}, client.Staleness(time.Millisecond))
 		}},
-		{"SnapshotAt", ownShard, false, func(ctx ctx, db db, k string) error { return errorOf(db.SnapshotAt(time.Now()).GetAll(ctx, k)) }},
-		{"Scan of a tag", ownShard, false, func(ctx ctx, db db, k string) error { return errorOf(db.Scan(ctx, client.ScanOptions{Prefix: k})) }},
-		{"Count of a tag", ownShard, false, func(ctx ctx, db db, k string) error { return errorOf(db.Count(ctx, k)) }},
-		{"Watch of a tag", ownShard, false, func(ctx ctx, db db, k string) error {
+		{"SnapshotAt", ownShard, func(ctx ctx, db db, k string) error { return errorOf(db.SnapshotAt(time.Now()).GetAll(ctx, k)) }},
+		{"Scan of a tag", ownShard, func(ctx ctx, db db, k string) error { return errorOf(db.Scan(ctx, client.ScanOptions{Prefix: k})) }},
+		{"Count of a tag", ownShard, func(ctx ctx, db db, k string) error { return errorOf(db.Count(ctx, k)) }},
+		{"Watch of a tag", ownShard, func(ctx ctx, db db, k string) error {
 			return firstError(db.Watch(ctx, client.WatchOptions{Prefix: k, Progress: true}))
 		}},
-		{"Follow of a tag", ownShard, false, func(ctx ctx, db db, k string) error {
+		{"Follow of a tag", ownShard, func(ctx ctx, db db, k string) error {
 			return firstError(db.Follow(ctx, client.WatchOptions{Prefix: k}))
 		}},
-		{"Acquire", ownShard, true, func(ctx ctx, db db, k string) error { return release(lock.Acquire(ctx, db, k, time.Second)) }},
-		{"TryAcquire", ownShard, true, func(ctx ctx, db db, k string) error { return release(lock.TryAcquire(ctx, db, k, "", time.Second)) }},
-		{"Guard, SetValue", ownShard, true, func(outer ctx, db db, k string) error {
+		{"Acquire", ownShard, func(ctx ctx, db db, k string) error { return release(lock.Acquire(ctx, db, k, time.Second)) }},
+		{"TryAcquire", ownShard, func(ctx ctx, db db, k string) error { return release(lock.TryAcquire(ctx, db, k, "", time.Second)) }},
+		{"Guard, SetValue", ownShard, func(outer ctx, db db, k string) error {
 			l, err := lock.Acquire(outer, db, k, time.Second)
 			if err != nil {
 				return err
 			}
 			return errors.Join(db.Update(outer, l.Guard), l.SetValue(outer, "v"), l.Unlock())
 		}},
-		{"Lead", ownShard, true, func(ctx ctx, db db, k string) error {
+		{"Lead", ownShard, func(ctx ctx, db db, k string) error {
 			return lock.Lead(ctx, db, k, "me", time.Second, func(context.Context, *lock.Lock) error { return nil })
 		}},
-		{"Leader", ownShard, false, func(ctx ctx, db db, k string) error { return absent(errorOf(lock.Leader(ctx, db, k))) }},
-		{"Leaders", ownShard, false, func(ctx ctx, db db, k string) error { return firstError(lock.Leaders(ctx, db, k)) }},
-		{"users", ownShard, true, func(ctx ctx, db db, k string) error {
+		{"Leader", ownShard, func(ctx ctx, db db, k string) error { return absent(errorOf(lock.Leader(ctx, db, k))) }},
+		{"Leaders", ownShard, func(ctx ctx, db db, k string) error { return firstError(lock.Leaders(ctx, db, k)) }},
+		{"users", ownShard, func(ctx ctx, db db, k string) error {
 			_, err := link.Client(db).Page(ctx, wire.GroupID(db.ShardOf(k)), rights.UsersRequest{})
 			if ctx.Err() == nil && errors.Is(err, client.ErrUnsupported) { // the shard has answered that users need encryption
 				return nil
 			}
 			return err
 		}},
-		{"level", allShards, true, func(ctx ctx, db db, _ string) error { return errorOf(link.Client(db).Level(ctx)) }},
-		{"Scan", allShards, false, func(ctx ctx, db db, _ string) error { return errorOf(db.Scan(ctx, client.ScanOptions{})) }},
-		{"Count", allShards, false, func(ctx ctx, db db, _ string) error { return errorOf(db.Count(ctx, "")) }},
-		{"DeletePrefix without a tag", allShards, false, func(ctx ctx, db db, _ string) error { return errorOf(db.DeletePrefix(ctx, "p")) }},
-		{"Snapshot", allShards, false, func(ctx ctx, db db, _ string) error { return errorOf(db.Snapshot(ctx)) }},
-		{"Stamp", allShards, false, func(ctx ctx, db db, _ string) error { return errorOf(db.Stamp(ctx)) }},
-		{"Watch", allShards, false, func(ctx ctx, db db, _ string) error {
+		{"level", allShards, func(ctx ctx, db db, _ string) error { return errorOf(link.Client(db).Level(ctx)) }},
+		{"Scan", allShards, func(ctx ctx, db db, _ string) error { return errorOf(db.Scan(ctx, client.ScanOptions{})) }},
+		{"Count", allShards, func(ctx ctx, db db, _ string) error { return errorOf(db.Count(ctx, "")) }},
+		{"DeletePrefix without a tag", allShards, func(ctx ctx, db db, _ string) error { return errorOf(db.DeletePrefix(ctx, "p")) }},
+		{"Snapshot", allShards, func(ctx ctx, db db, _ string) error { return errorOf(db.Snapshot(ctx)) }},
+		{"Stamp", allShards, func(ctx ctx, db db, _ string) error { return errorOf(db.Stamp(ctx)) }},
+		{"Watch", allShards, func(ctx ctx, db db, _ string) error {
 			return firstError(db.Watch(ctx, client.WatchOptions{Progress: true}))
 		}},
-		{"Follow", allShards, false, func(ctx ctx, db db, _ string) error { return firstError(db.Follow(ctx, client.WatchOptions{})) }},
+		{"Follow", allShards, func(ctx ctx, db db, _ string) error { return firstError(db.Follow(ctx, client.WatchOptions{})) }},
 	}
 }
 
@@ -194,19 +192,17 @@ func TestCallsInTheOutageOfAShard(t *testing.T) {
 	}
 }
 
-// A new shard stays at the first feature level while one of its members is away.
+// A new shard serves when it has raised its feature level.
 func TestCallsWaitForTheLevelOfANewShard(t *testing.T) {
 	for _, c := range publicCalls() {
+		if c.needs == noShard {
+			continue
+		}
 		runInBubble(t, c.name, func(t *testing.T) {
 			f := newFakeAt(t, 1, feature.First)
 			db := f.open()
 			time.Sleep(time.Millisecond)
-			var err error
-			if c.newLevel {
-				err = c.waitsFor(t, db, 0, 3*time.Second, func() { f.on(0, func(g *fakeGroup) { g.SetLevel(feature.Newest) }) })
-			} else {
-				err = c.do(within(t, patience), db, tagOf(db, 0))
-			}
+			err := c.waitsFor(t, db, 0, 3*time.Second, func() { f.on(0, func(g *fakeGroup) { g.SetLevel(feature.Newest) }) })
 			if err != nil {
 				t.Error(err)
 			}

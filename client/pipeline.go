@@ -7,9 +7,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/turn"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -50,7 +48,7 @@ func (t *Txn) joinPipeline(ctx context.Context, op string, keys []string) (rest 
 	here := func(key string) bool { return c.ShardOf(key) == shard }
 	elsewhere := func(key string) bool { return !here(key) }
 	switch {
-	case slices.ContainsFunc(hot, elsewhere) || c.conn.Level(wire.GroupID(shard)) < feature.HotKeys:
+	case slices.ContainsFunc(hot, elsewhere):
 		n.leavePipeline()
 		return keys, nil
 	case n.turn.isPipelined():

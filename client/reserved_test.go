@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 const reservedKey = "\x00e\x00\x03tagrest"
@@ -31,13 +30,6 @@ func TestReservedKeysOnRequest(t *testing.T) {
 	}
 	if err := c.Put(ctx, "\x00e\x00\x04tag", nil); !errors.Is(err, client.ErrInvalid) {
 		t.Errorf("a key that ends inside its tag: %v", err)
-	}
-}
-
-func TestReservedKeysNeedTheirLevel(t *testing.T) {
-	c := newFakeAt(t, 1, feature.Expiry-1).openWithReservedKeys()
-	if err := c.Put(within(t, patience), reservedKey, nil); !errors.Is(err, client.ErrUnsupported) {
-		t.Error(err)
 	}
 }
 

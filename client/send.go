@@ -97,9 +97,6 @@ func (s sender) sendCompared(ctx context.Context, b *buffer, tooLarge error) err
 	}
 	once := sender{c: s.c, stamp: s.stamp, turn: s.turn}
 	err := once.send(ctx, &compared, true)
-	if hasKind(err, errUnsupported) {
-		return tooLarge
-	}
 	if e, ok := asError(err); ok && hasKind(err, ErrConditionFailed) {
 		e.Kind = ErrConflict
 	}

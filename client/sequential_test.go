@@ -72,7 +72,7 @@ func programsRunInOrder(t *testing.T) (wrong string) {
 	for _, c := range []struct {
 		shards int
 		level  wire.Level
-	}{{1, feature.Newest}, {4, feature.Newest}, {4, feature.HotKeys - 1}} {
+	}{{1, feature.Newest}, {4, feature.Newest}, {4, feature.Oldest}} {
 		synctest.Test(t, func(t *testing.T) {
 			db, ctx := newFakeAt(t, c.shards, c.level).open(), within(t, patience)
 			for seed := uint64(0); seed < 1000 && wrong == ""; seed++ {

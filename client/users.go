@@ -1,13 +1,11 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -53,21 +51,7 @@ func (c linkedClient) Set(ctx context.Context, g wire.GroupID, records []rights.
 	return c.call(ctx, "write users", &conn.UsersCall{Group: g, Set: records})
 }
 
-// call makes a call for users. A shard that refuses it may be new, and about to know them.
 func (c linkedClient) call(ctx context.Context, op string, u *conn.UsersCall) error {
-	mayBeNew := c.conn.Level(u.Group) <= feature.First
-	refusal := c.callOnce(ctx, op, u)
-	if !hasKind(refusal, ErrUnsupported) || !mayBeNew {
-		return refusal
-	}
-	level, err := c.awaitLevel(ctx, op, "", u.Group, feature.Users)
-	if err != nil || level < feature.Users {
-		return cmp.Or(err, refusal)
-	}
-	return c.callOnce(ctx, op, u)
-}
-
-func (c linkedClient) callOnce(ctx context.Context, op string, u *conn.UsersCall) error {
 	k := c.conn.NewCall(conn.Users)
 	k.Users = u
 	if err := c.doOnce(ctx, k, op, ""); err != nil {

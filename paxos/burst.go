@@ -1,9 +1,6 @@
 package paxos
 
-import (
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
-)
+import "github.com/anodekv/anode/paxos/wire"
 
 // One acknowledgement for a burst. An Accepted covers all earlier ops. So of the entries that a
 // leader logs at once, all but the last have [wire.FlagSilent], and followers store them without an
@@ -13,18 +10,13 @@ import (
 // on it. If the last entry is lost, the next heartbeat is acknowledged, or the overdue entries are.
 // An entry that is sent again never has the flag, and a follower answers every entry that it holds
 // already.
-//
-// Below [feature.Parts] a member may reject a frame with the flag.
 
 // markBurst sets the flag in new entries that another one follows closely.
 //
 // A quarter of the window is acknowledged at a time, so that the window moves on while the rest is
 // on its way. Large entries travel by TCP, and small ones overtake them, so neither waits for the
 // other.
-func markBurst(burst []Envelope, level wire.Level, window int) {
-	if level < feature.Parts {
-		return
-	}
+func markBurst(burst []Envelope, window int) {
 	most := max(2, window/4)
 	for i := 1; i < len(burst); i++ {
 		f, next := &burst[i-1].Frame, &burst[i].Frame

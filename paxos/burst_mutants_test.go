@@ -10,7 +10,7 @@ import (
 
 func TestMutantSilentEntries(t *testing.T) {
 	for name, story := range map[string]string{
-		"silent-too-early":  "an older member",
+		"silent-unbatched":  "no batching",
 		"silent-last":       "a burst",
 		"silent-window":     "a long burst",
 		"silent-large":      "a large entry",

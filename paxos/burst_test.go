@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -14,7 +13,7 @@ import (
 type burstStory struct {
 	sizes  []int
 	window int
-	below  bool // the group is below feature.Parts
+	apart  bool // batching is off
 	// order has the entries that arrive, numbered from 1. Without it all do, in order.
 	order []int
 	// marks has an s for each silent entry. acks are the acknowledged entries.
@@ -25,10 +24,10 @@ type burstStory struct {
 var burstStories = map[string]burstStory{
 	"one entry":           {sizes: []int{9}, marks: "-", acks: []int{1}},
 	"a burst":             {sizes: []int{9, 9, 9}, marks: "ss-", acks: []int{3}},
-	"an older member":     {sizes: []int{9, 9, 9}, below: true, marks: "---", acks: []int{1, 2, 3}},
+	"no batching":         {sizes: []int{9, 9, 9}, apart: true, marks: "---", acks: []int{1, 2, 3}},
 	"a long burst":        {sizes: slices.Repeat([]int{9}, 7), window: 12, marks: "ss-ss--", acks: []int{3, 6, 7}},
 	"a full window":       {sizes: slices.Repeat([]int{9}, 4), window: 3, order: []int{1, 2, 3}, marks: "s--", acks: []int{2, 3}},
-	"a large entry":       {sizes: []int{9, 9, instantBytes, 9, 9}, marks: "s--s-", acks: []int{2, 3, 5}},
+	"a large entry":       {sizes: []int{9, 9, instantBytes, largeBatchBytes, 9, 9}, marks: "s---s-", acks: []int{2, 3, 4, 6}},
 	"the last is lost":    {sizes: []int{9, 9, 9}, order: []int{1, 2}, marks: "ss-"},
 	"the first is lost":   {sizes: []int{9, 9, 9}, order: []int{2, 3}, marks: "ss-"},
 	"the last overtakes":  {sizes: []int{9, 9, 9}, order: []int{1, 3, 2}, marks: "ss-", acks: []int{3}},
@@ -38,14 +37,14 @@ var burstStories = map[string]burstStory{
 // run returns what went wrong, or "".
 func (s burstStory) run(t *testing.T, offloaded bool) string {
 	limits := DefaultLimits()
-	if limits.BatchCommands = 1; s.window != 0 {
+	if s.apart {
+		limits.BatchCommands = 1
+	}
+	if limits.BatchBytes = 256; s.window != 0 {
 		limits.Window = s.window
 	}
 	g := quietGroup(t, 3, limits)
 	leader, follower := g.hosts[0], g.hosts[1]
-	if leader.core.SetLevel(feature.Parts); s.below {
-		leader.core.SetLevel(feature.Parts - 1)
-	}
 	if offloaded {
 		follower.offload.willing = func() bool { return true }
 	}
@@ -63,7 +62,7 @@ func (s burstStory) run(t *testing.T, offloaded bool) string {
 		}
 	}
 	for i, size := range s.sizes {
-		if err := g.propose(leader, fmt.Sprint(i, strings.Repeat("x", size))); err != nil {
+		if err := g.propose(leader, fmt.Sprint(i, strings.Repeat("x", max(size, 200)))); err != nil {
 			return err.Error()
 		}
 	}

@@ -123,7 +123,7 @@ func (g *group) start(h *host) {
 	}
 	cfg.Journal, cfg.AwaitSync, cfg.Saved = g.durability != inMemory, g.durability == journalOnDisk || h.awaitsSync, h.saved
 	if g.named {
-		cfg.Name, cfg.Levels = h.name(), Levels{feature.Members, feature.Members}
+		cfg.Name, cfg.Levels = h.name(), Levels{feature.Oldest, feature.Oldest}
 		past, d := h.facts.told()
 		cfg.Past, cfg.Directory = past, &d
 	}
@@ -254,7 +254,7 @@ func (g *group) carryOut(h *host) {
 	for {
 		h.core.SetWall(h.clock(g.now), h.wall(g.now))
 		if g.named {
-			h.core.SetLevel(feature.Members)
+			h.core.SetLevel(feature.Oldest)
 		}
 		base, kept := h.core.log.base, h.core.log.kept
 		due := h.core.Due() || !h.core.agenda.steady

@@ -1,10 +1,13 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import (
+	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/paxos/wire"
+)
 
 // Feature levels. What a command in the log does may change only at a new feature level. The level
 // of a group rises by a log entry, so all replicas change at the same point of the log. The core
-// does not read entries. It has two tasks: it tells the leader which level all members know, and it
+// does not read entries. It has two tasks: it tells the leader to which level it may rise, and it
 // keeps a replica out of a group whose level the replica does not know. That replica would apply
 // entries in another way than the others.
 
@@ -38,11 +41,27 @@ func (c *Core) KnowsLevel(l wire.Level) bool { return l <= c.cfg.Levels.Known }
 // offered returns the newest feature level that this replica knows and allows.
 func (l Levels) offered() wire.Level { return min(l.Known, l.Allowed) }
 
-// CommonLevel returns the newest feature level that all members know and allow. It returns 0 if
-// this replica does not lead, or if a member is away: the member may come back with an older
-// version.
+// CommonLevel returns the feature level to which the group may rise, or 0 if this replica does not
+// lead. That is the newest one that all members know and allow. A member that is away may come back
+// with an older version, so it keeps the level down.
+//
+// For [feature.Oldest] a majority is enough. The group does not serve below it, and one dead member
+// must not lock the data in.
 func (c *Core) CommonLevel() wire.Level {
-	if !c.serving() || !c.followers.allReachable(c.now) {
+	if !c.serving() {
+		return 0
+	}
+	common := c.levelOfAll()
+	knowsOldest := func(r ReplicaID) bool { return c.followers.level(r) >= feature.Oldest }
+	if max(common, c.level.applied) < feature.Oldest && c.cfg.Levels.offered() >= feature.Oldest && c.members.majorityWithSelf(knowsOldest) {
+		return feature.Oldest
+	}
+	return common
+}
+
+// levelOfAll returns the newest level that all members know and allow, or 0 if one is away.
+func (c *Core) levelOfAll() wire.Level {
+	if !c.followers.allReachable(c.now) {
 		return 0
 	}
 	common := c.cfg.Levels.offered()

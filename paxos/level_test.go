@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -57,6 +58,35 @@ func commonLevelIsWrong(t *testing.T) string {
 		return fmt.Sprintf("a member is away: the common level is %d", got)
 	}
 	return ""
+}
+
+// A group reaches the oldest level at which it serves without a member that is old or dead. It goes
+// no further without that member, and nowhere without a majority.
+func TestAMajorityRaisesToTheFloor(t *testing.T) {
+	const old = feature.Oldest - 1
+	for _, c := range []struct {
+		known [3]wire.Level
+		dead  bool // the last one
+		want  wire.Level
+	}{
+		{[3]wire.Level{feature.Newest, feature.Newest, feature.Newest}, false, feature.Newest},
+		{[3]wire.Level{feature.Newest, feature.Newest, feature.Newest}, true, feature.Oldest},
+		{[3]wire.Level{feature.Newest, feature.Newest, old}, false, feature.Oldest},
+		{[3]wire.Level{feature.Newest, old, old}, false, old},
+		{[3]wire.Level{feature.Newest, old, old}, true, 0},
+	} {
+		g := quietGroup(t, 3, DefaultLimits())
+		for r, h := range g.hosts {
+			h.core.cfg.Levels = Levels{Known: c.known[r], Allowed: c.known[r]}
+		}
+		if c.dead {
+			g.crash(g.hosts[2])
+		}
+		g.passAll(200 * wire.Millisecond)
+		if got := g.hosts[0].core.CommonLevel(); got != c.want {
+			t.Errorf("%+v: the group may rise to level %d", c, got)
+		}
+	}
 }
 
 // A replica that does not know the level of its group stays out.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos/wire"
 )
@@ -59,10 +58,8 @@ func TestBatchesFitThePath(t *testing.T) {
 func TestOnlyCommandsThatNeedPiecesShareATrain(t *testing.T) {
 	c := newLiving(t, 3).hosts[0].core
 	for _, s := range []struct {
-		level      wire.Level
 		size, want int
-	}{{feature.Parts, 1000, 1}, {feature.Parts, 3000, 5}, {feature.Parts - 1, 3000, 1}} {
-		c.level.applied = s.level
+	}{{1000, 1}, {3000, 5}} {
 		commands := make([][]byte, 20)
 		for i := range commands {
 			commands[i] = make([]byte, s.size)

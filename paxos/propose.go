@@ -3,7 +3,6 @@ package paxos
 import (
 	"errors"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -29,8 +28,8 @@ const (
 	// largeBatchBytes bounds an entry with several large commands. A follower receives it in one
 	// piece, and it stays in the processor's cache from one copy to the next.
 	largeBatchBytes = 128<<10 - wire.HeaderSize
-	// trainBatchBytes bounds an entry that travels in pieces. From feature.Parts on, all members
-	// take pieces. No command of up to packetBytes needs them on a network with the usual MTU.
+	// trainBatchBytes bounds an entry that travels in pieces. No command of up to packetBytes
+	// needs them on a network with the usual MTU.
 	trainBatchBytes = instantBytes - wire.MaxEncryptionBytes
 	packetBytes     = 1400 - wire.HeaderSize
 )
@@ -87,7 +86,9 @@ func (c *Core) proposeQueued() {
 		c.appendEntry(body)
 		c.followers.delayNext(c.now, len(body))
 	}
-	markBurst(c.out.Send[before:], c.level.applied, c.cfg.Limits.Window)
+	if c.cfg.Limits.BatchCommands != 1 { // that limit asks for no batching at all
+		markBurst(c.out.Send[before:], c.cfg.Limits.Window)
+	}
 	c.startReadRound()
 }
 
@@ -99,7 +100,7 @@ func (c *Core) cut(commands [][]byte) (n, size int) {
 	limit := c.batchBytes()
 	if len(commands[0]) > max(limit, instantBytes) {
 		limit = max(limit, largeBatchBytes)
-	} else if len(commands[0]) > max(limit, packetBytes) && c.level.applied >= feature.Parts {
+	} else if len(commands[0]) > max(limit, packetBytes) {
 		limit = max(limit, trainBatchBytes)
 	}
 	return fit(commands, limit, c.cfg.Limits.BatchCommands)

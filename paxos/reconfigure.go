@@ -83,7 +83,7 @@ func (c *Core) leadChange() {
 			c.handOver(fitter)
 		}
 		return
-	case !c.conf.asksLeader() || c.level.applied < feature.Members:
+	case !c.conf.asksLeader() || c.level.applied < feature.Oldest:
 		c.pause = pause{}
 		return
 	case !c.guests.takeNews(c.now) && !c.pause.active():

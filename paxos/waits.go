@@ -78,7 +78,7 @@ func (c *Core) Change() Change {
 		return Change{}
 	case !c.serving():
 		return Change{Waits: WaitsForLeader}
-	case c.level.applied < feature.Members:
+	case c.level.applied < feature.Oldest:
 		return Change{Waits: WaitsForLevel}
 	case !c.conf.isStep(next):
 		return Change{Waits: WaitsForPlan}

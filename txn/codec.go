@@ -98,7 +98,7 @@ func (s *Submit) fields(c coder.Coder) []byte {
 }
 
 func (r *TxnReply) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(10, len(r.Denial) > 0, r.Blocked, r.Saves != 0, len(r.Hot) > 0, r.Stranded, r.Awaits != 0, r.Capped)
+	optional := c.StructWithOptional(10, len(r.Denial) > 0, r.Blocked, r.Saves != 0, len(r.Hot) > 0, r.Stranded, r.Awaits != 0)
 	c.Nested(r.ID.fields)
 	coder.Uint(&c, &r.Status)
 	coder.Int(&c, &r.Time)
@@ -126,9 +126,6 @@ func (r *TxnReply) fields(c coder.Coder) []byte {
 	}
 	if optional > 5 {
 		coder.Uint(&c, &r.Awaits)
-	}
-	if optional > 6 {
-		c.Bool(&r.Capped)
 	}
 	return c.End()
 }

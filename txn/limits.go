@@ -34,7 +34,7 @@ const (
 	MaxReplyBytes = MaxValueBytes + MaxReadKeys*64
 )
 
-// The basic limits apply to a shard below feature level 11. Work beyond them is called large.
+// Work beyond the basic limits is called large. Old logs skip it, see package participant.
 const (
 	BasicValueBytes          = 1 << 20
 	BasicTransactionBytes    = 8 << 20

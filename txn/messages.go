@@ -267,9 +267,6 @@ type TxnReply struct {
 	// serve (with Blocked).
 	Stranded bool
 	Awaits   wire.GroupID
-	// Capped: the group is at the first feature level, and stays there although all of its members
-	// run. One of them allows no higher level.
-	Capped bool
 }
 
 // EarlyReply is what a leader says about a proposal when the log has its entry, and before the

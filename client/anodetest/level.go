@@ -9,7 +9,7 @@ import (
 )
 
 // awaitLevel waits until all replicas of a new cluster have a feature level. Shards serve before
-// that, but clients then take other paths, and a test would meet those by chance.
+// they have the newest one, and a test would meet the earlier one by chance.
 func (c *Cluster) awaitLevel(ctx context.Context, t testing.TB, level wire.Level) {
 	t.Helper()
 	for !c.hasLevel(ctx, level) {

@@ -15,7 +15,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/base/env"
 	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/local"
 )
 
@@ -301,7 +301,10 @@ func TestSlowALockWaitsForAGuardedTransaction(t *testing.T) {
 
 // withoutWithdrawals makes a transaction keep its locks through an outage, as one does whose client
 // has died.
-func withoutWithdrawals(c *local.Config) { c.FeatureLevel = feature.Withdraw - 1 }
+func withoutWithdrawals(c *local.Config) {
+	loses := c.Loses
+	c.Loses = func(k wire.Kind) bool { return k == wire.KindResolve || loses(k) }
+}
 
 func behindADeadShard(s *scene) {
 	l := s.acquire(time.Hour)

@@ -69,7 +69,6 @@ func startWith(t testing.TB, cluster *anodetest.Cluster, sdk client.Config, cfg 
 	l := listen(t)
 	cfg.Timeout = patience
 	s.server = newServer(t.Context(), l.Addr(), db, cfg)
-	s.await("feature level 10", func() bool { return s.store.CheckLevel(opening) != nil || s.store.Upgraded() })
 	s.blocked.poll = time.Hour // so that it cannot hide a lost wake-up
 	s.blocked.serveWait = time.Hour
 	s.keys.onRequest.wait = patience

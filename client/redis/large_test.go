@@ -9,11 +9,9 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/anodetest"
 	"github.com/anodekv/anode/client/redis/internal/command"
 	"github.com/anodekv/anode/client/redis/internal/resp"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/shard/local"
+	"github.com/anodekv/anode/txn"
 )
 
 // each repeats an item for the numbers from first up to end, which take the place of each "#".
@@ -43,16 +41,9 @@ var largeScenarios = map[string]func(s *testServer){
 	"redis-past-read-sees-the-present":   writerDoesNotStarveAReader,
 }
 
-// startBasic starts a server whose shards have the basic limits, which few keys exceed.
-func startBasic(t testing.TB) *testServer {
-	basic := func(c *local.Config) { c.FeatureLevel = feature.Large - 1 }
-	return startAt(t, anodetest.Start(t, anodetest.Nodes(1), basic), Config{})
-}
-
 func TestLargeCommands(t *testing.T) {
 	for name, play := range largeScenarios {
 		t.Run(name, func(t *testing.T) { play(start(t, Config{})) })
-		t.Run(name+", basic limits", func(t *testing.T) { play(startBasic(t)) })
 	}
 }
 
@@ -72,29 +63,34 @@ func valuesExceedAnAnswer(s *testServer) {
 	c.do("EXISTS"+keys, "0")
 }
 
+// wideKey begins keys of which few exceed the bytes of keys in a transaction.
+var wideKey = strings.Repeat("k", 4000)
+
+const wideKeysThatFit = txn.MaxTransactionKeyBytes / 4000
+
 func keysExceedATransaction(s *testServer) {
-	const n = 10_000
+	const n = wideKeysThatFit/2 + 10 // each is read and written
 	c, other := s.dial(), s.another().dial()
-	c.do("MSET"+each("k# v", 0, n), "OK")
-	resume := s.pause("commit", c, "DEL"+each("k#", 0, n))
-	other.do("DEL k7", "1")
+	c.do("MSET"+each(wideKey+"# v", 0, n), "OK")
+	resume := s.pause("commit", c, "DEL"+each(wideKey+"#", 0, n))
+	other.do("DEL "+wideKey+"7", "1")
 	resume()
 	c.expect(fmt.Sprint(n - 1))
 }
 
 // The value stays the same, but WATCH must notice the write.
 func watchedKeyAmongMany(s *testServer) {
-	const n = 8200
+	const n = wideKeysThatFit/2 + 10
 	c, other := s.dial(), s.dial()
-	c.do("MSET"+each("k# v", 0, n), "OK", "WATCH k7", "OK", "MULTI", "OK", "DEL"+each("k#", 0, n), "QUEUED")
-	other.do("SET k7 v", "OK")
+	c.do("MSET"+each(wideKey+"# v", 0, n), "OK", "WATCH "+wideKey+"7", "OK", "MULTI", "OK", "DEL"+each(wideKey+"#", 0, n), "QUEUED")
+	other.do("SET "+wideKey+"7 v", "OK")
 	c.do("EXEC", "nil")
 }
 
 func readsExceedATransaction(s *testServer) {
-	const n = 20_000
+	const n = wideKeysThatFit + 10
 	c, other := s.dial(), s.another().dial()
-	resume := s.pause("commit", c, "MGET"+each("k#", 0, n)+" z")
+	resume := s.pause("commit", c, "MGET"+each(wideKey+"#", 0, n)+" z")
 	other.do("SET z new", "OK")
 	resume()
 	c.expect("[" + strings.Repeat("nil ", n) + "new]")

@@ -52,7 +52,6 @@ func TestMutants(t *testing.T) {
 		catch(t, name, playSteps)
 	}
 	catch(t, "late-refusal-answers-all", playLateRefusal)
-	catch(t, "steps-below-level", playOldConflict)
 	for name, play := range trackingScenarios {
 		catch(t, name, func(t testing.TB) { play(start(t, Config{})) })
 	}
@@ -60,7 +59,7 @@ func TestMutants(t *testing.T) {
 		catch(t, name, func(t testing.TB) { play(startJoined(t)) })
 	}
 	for name, play := range largeScenarios {
-		catch(t, name, func(t testing.TB) { play(startBasic(t)) })
+		catch(t, name, func(t testing.TB) { play(start(t, Config{})) })
 	}
 	for _, name := range []string{"redis-guess-is-not-compared", "redis-guess-misses-a-field"} {
 		catch(t, name, wrongGuesses[name].run)

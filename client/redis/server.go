@@ -162,7 +162,6 @@ func serve(ctx context.Context, l *relay, db *client.Client, cfg Config) error {
 
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	s.tasks.Go(func() { s.store.FollowLevel(work) })
 	s.tasks.Go(func() { s.stats.followRate(work) })
 	s.tasks.Go(func() { s.countKeys(inPassing) }) // so that the first INFO has a count
 	s.tasks.Go(func() { s.store.CleanUp(work, s.Log) })

@@ -8,8 +8,6 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/command"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 // Batches of several servers that read one counter pass one at a time. So after a conflict, a
@@ -94,9 +92,7 @@ func (c *contendedKeys) unreadOf(requests []*request) stepKeys {
 // begin begins a run. Any but the first follows a conflict.
 func (u *unread) begin(tx *client.Txn, contended *contendedKeys, requests []*request) {
 	if u.tx != nil {
-		keys := stepKeysOf(requests)
-		maps.DeleteFunc(keys, func(key string, _ bool) bool { return link.Txn(tx).LevelAt(key) < feature.HotKeys })
-		contended.add(keys)
+		contended.add(stepKeysOf(requests))
 	}
 	u.tx = tx
 	u.steps = command.Unread{}

@@ -91,18 +91,3 @@ func playLateRefusal(t testing.TB) {
 }
 
 func TestALateRefusalIsNotTheErrorOfOthers(t *testing.T) { playLateRefusal(t) }
-
-// playOldConflict causes a conflict at a shard that takes no steps.
-func playOldConflict(t testing.TB) {
-	s := startBasic(t)
-	c, other := s.dial(), startAt(t, s.cluster, Config{}).dial()
-	resume := s.pause("commit", c, "INCR n")
-	other.do("SET n 10", "OK")
-	resume()
-	c.expect("11")
-	if s.contended.has("n") {
-		t.Fatal("the next INCR would try a step")
-	}
-}
-
-func TestOldShardsGetNoSteps(t *testing.T) { playOldConflict(t) }

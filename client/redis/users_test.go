@@ -31,17 +31,13 @@ func TestUsersOfACluster(t *testing.T) {
 		t.Cleanup(func() { db.Close() })
 		return db
 	}
-	db, s := open(cluster.ClientKey()), &testServer{t: t}
+	db := open(cluster.ClientKey())
 	write := func(name string, r rights.Rights, revoked bool) (secret [wire.KeySize]byte) {
 		secret = secretOf(name)
 		credential := login.NewCredential(secret)
 		record := credential.Record(name, r)
 		record.Revoked = revoked
-		s.await("the feature level of users", func() bool {
-			err = users.Write(ctx, db, record)
-			return !errors.Is(err, client.ErrUnsupported)
-		})
-		if err != nil {
+		if err := users.Write(ctx, db, record); err != nil {
 			t.Fatal(err)
 		}
 		return secret

@@ -7,13 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 // The names of the hidden commands that measure a cluster.
@@ -32,13 +30,6 @@ func measureCluster(ctx context.Context, cfg netns.Config, command string, task 
 	input, err := json.Marshal(task)
 	if err != nil {
 		return err
-	}
-	// With one command in each entry, the lab would choose an earlier level, at which no client
-	// merges transactions. Those of a measurement keep them apart by themselves.
-	if cfg.BatchCommands == 1 {
-		settings := map[string]string{"feature-level": fmt.Sprint(feature.Newest)}
-		maps.Copy(settings, cfg.Settings)
-		cfg.Settings = settings
 	}
 	l, err := netns.Up(ctx, cfg)
 	if err != nil {

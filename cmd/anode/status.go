@@ -22,7 +22,6 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/internal/base/printable"
 	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
@@ -358,7 +357,6 @@ func printEarly(out io.Writer, n *admin.NodeStatus) {
 		return
 	}
 	var t leader.Traffic // the sums of all replicas
-	var old []string
 	for _, r := range n.Replicas {
 		t.Early += r.Requests.Early
 		t.EarlyConflicts += r.Requests.EarlyConflicts
@@ -366,15 +364,8 @@ func printEarly(out io.Writer, n *admin.NodeStatus) {
 		t.EarlyOff += r.Requests.EarlyOff
 		t.Recorded += r.Requests.Recorded
 		t.NotRecorded += r.Requests.NotRecorded
-		if r.Error == "" && r.FeatureLevel < uint32(feature.Proposals) {
-			old = append(old, fmt.Sprint(uint32(r.Shard)))
-		}
 	}
-	printable.Fprintf(out, "\nnode %s: commit: tapir", n.Node)
-	if len(old) > 0 {
-		printable.Fprintf(out, "; no effect on shard %s before feature level %d", strings.Join(old, ","), feature.Proposals)
-	}
-	fmt.Fprintln(out)
+	printable.Fprintf(out, "\nnode %s: commit: tapir\n", n.Node)
 	if asked := t.Early + t.EarlyConflicts + t.EarlyBusy + t.EarlyOff; asked > 0 {
 		printable.Fprintf(out, "  as leader, replied early to %d of %d commits; conflict %d, busy %d, off %d\n",
 			t.Early, asked, t.EarlyConflicts, t.EarlyBusy, t.EarlyOff)

@@ -74,7 +74,7 @@ func TestTable(t *testing.T) {
 	for line, n := range map[string]int{
 		"\nnode a: failure: shard 0,3: no quorum\n": 1, "\nnode a: warning: the disk is full\n": 1, "lines of its own": 0,
 		"\nnode b: durability memory; no data is on disk\n": 1, "commit: log": 0,
-		"\nnode b: commit: tapir; no effect on shard 1 before feature level 3\n" +
+		"\nnode b: commit: tapir\n" +
 			"  as leader, replied early to 7 of 10 commits; conflict 2, busy 1, off 0\n  as follower, recorded 5 of 8 commits\n": 1,
 		"\nnode a: durability sync; the newest 1.5s are not on disk yet; each shard has a checkpoint since 2026-01-02T07:00:00Z; no complete copy yet of shard 2\n": 1,
 	} {

@@ -72,7 +72,7 @@ func explainUsers(err error) error {
 	case errors.Is(err, client.ErrDenied):
 		hint = "set --key-file to a file with the client key, or with the credential of an admin"
 	case errors.Is(err, users.ErrOff), errors.Is(err, client.ErrUnsupported):
-		hint = "all nodes need this version, encryption: on or required, and no lower feature-level; see docs/access.md"
+		hint = "all nodes need encryption: on or required; see docs/access.md"
 	}
 	return fmt.Errorf("%w\nHint: %s", err, hint)
 }

@@ -43,7 +43,7 @@ const (
 	// ClientSender is the Header.Sender of a client.
 	ClientSender ReplicaID = 0xFFFF
 	// FollowsSlots is the Header.Incarnation of a client that follows hash slots to other shards.
-	// Older clients send 0, and nodes count them for the operator. The higher bits say which
+	// Older clients send 0, and nodes refuse them when they open. The higher bits say which
 	// members are nearer to the client than the receiver.
 	FollowsSlots Incarnation = 1
 	// LeaderSilent is the Header.View of a request whose client has long had answers only from

@@ -62,7 +62,8 @@ const (
 	// CauseLoopback: the host of a node is a loopback address, and other nodes are on other
 	// machines.
 	CauseLoopback Cause = "loopback"
-	// CauseFeatureLevel: the shard uses a feature level that this version of anode does not know.
+	// CauseFeatureLevel: the shard uses a feature level that this version of anode does not know,
+	// or has yet to raise one at which it does not serve.
 	CauseFeatureLevel Cause = "feature_level"
 	// CauseFounding: the cluster has no founding number yet, because not all of its nodes have been
 	// started. Or the node has not reached the cluster that it is to join.

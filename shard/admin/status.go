@@ -42,8 +42,6 @@ type NodeStatus struct {
 	// DiskFree is the room that is left in the data directory, or -1 if that is not known.
 	DiskFree int64        `json:"disk_free_bytes" metric:"disk_free_bytes" help:"Free space in the data directory; -1 if it is not known."`
 	Access   AccessStatus `json:"access"`
-	// OldClients counts the addresses of recent clients that cannot follow slots to other shards.
-	OldClients int `json:"old_clients" metric:"old_clients" help:"Clients of the last minute that are too old to follow hash slots to other shards."`
 	// Backups are the directories into which the node is backed up. BackupAge has their highest age
 	// for each mode.
 	Backups   []BackupStatus    `json:"backups,omitempty"`

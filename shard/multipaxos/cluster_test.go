@@ -43,7 +43,6 @@ type cluster struct {
 	tb         testing.TB
 	durability durability
 	timing     paxos.Timing
-	level      wire.Level
 	now        wire.Time
 	rand       *rand.Rand
 	nodes      []*node
@@ -83,7 +82,7 @@ func list(letters string) []string { return strings.Split(letters, "") }
 // newCluster starts the members, and waits until the client has written some keys. The log is
 // short, so that a new node needs a snapshot.
 func newCluster(tb testing.TB, d durability, members string, options ...func(*cluster)) *cluster {
-	c := &cluster{tb: tb, durability: d, timing: paxos.DefaultTiming(), level: feature.Newest, now: 1, rand: rand.New(rand.NewSource(1))}
+	c := &cluster{tb: tb, durability: d, timing: paxos.DefaultTiming(), now: 1, rand: rand.New(rand.NewSource(1))}
 	c.directory.Members = list(members)
 	for _, name := range list("abcdefg") {
 		c.nodes = append(c.nodes, &node{c: c, name: name})
@@ -211,7 +210,7 @@ func (n *node) start(saved *paxos.SavedState, state *multipaxos.Saved) {
 	cfg := paxos.Config{
 		Cluster: theCluster, Group: theGroup, Name: n.name, Past: c.past, Directory: new(c.directory), Timing: c.timing, Limits: limits,
 		Journal: c.durability != inMemory, AwaitSync: c.durability == synced, Saved: saved,
-		Levels: paxos.Levels{Known: feature.Newest, Allowed: c.level}, Rand: rand.New(rand.NewSource(c.rand.Int63())),
+		Levels: paxos.Levels{Known: feature.Newest, Allowed: feature.Newest}, Rand: rand.New(rand.NewSource(c.rand.Int63())),
 	}
 	if c.durability == async {
 		cfg.ColdStart = wire.Second

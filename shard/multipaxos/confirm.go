@@ -1,7 +1,6 @@
 package multipaxos
 
 import (
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/paxos/readcache"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
@@ -34,10 +33,7 @@ func (c *confirmations) answer(to []replica.Reply, core *paxos.Core, from wire.C
 func (e *Engine) SetReadCache(c *readcache.Cache) { e.leader.Cache.Use(c) }
 
 // followed returns the arguments of [leader.Leader.Followed].
-func followed(core *paxos.Core, level wire.Level, lease wire.Time) (leader.Terms, wire.Time) {
+func followed(core *paxos.Core, lease wire.Time) (leader.Terms, wire.Time) {
 	view, incarnations, at := core.Followed()
-	if level < feature.Turns {
-		incarnations = nil
-	}
 	return leader.Terms{View: view, Incarnations: incarnations, Lease: lease}, at
 }

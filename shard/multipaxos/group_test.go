@@ -197,7 +197,7 @@ func (g *group) leader() *member {
 	g.tb.Helper()
 	for range 1000 {
 		for _, m := range g.members {
-			if m.engine.State().Role.Serving {
+			if m.engine.State().Role.Serving && !m.engine.Raise().Raising {
 				return m
 			}
 		}

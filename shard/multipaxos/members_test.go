@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -73,13 +72,6 @@ func TestChangeSaysWhatItWaitsFor(t *testing.T) {
 	c.node("f").diskHangs = false
 	c.settles("abf")
 	c.smooth()
-}
-
-func TestMembersChangeOnlyAtTheirLevel(t *testing.T) {
-	c := newCluster(t, async, "abc", func(c *cluster) { c.level = feature.Members - 1 })
-	c.plan("abd")
-	c.run(300 * wire.Millisecond)
-	c.waits("a", paxos.WaitsForLevel)
 }
 
 // entered reports whether the promise of a node is that of a configuration after the first.

@@ -10,12 +10,6 @@ import (
 )
 
 func TestMutants(t *testing.T) {
-	mutant.Catch(t, "early-in-upgrade", "a group with an older member", func() string {
-		if n := earlyInUpgrade(t); n > 0 {
-			return fmt.Sprintf("%d early answers", n)
-		}
-		return ""
-	})
 	mutant.Catch(t, "ended-is-logged", "a follower that is behind", func() string {
 		if n := logsForwarded(t); n > 0 {
 			return fmt.Sprintf("%d entries", n)

@@ -1,7 +1,6 @@
 package multipaxos
 
 import (
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/paxos/seal"
 	"github.com/anodekv/anode/paxos/ir"
 	"github.com/anodekv/anode/paxos/wire"
@@ -34,9 +33,6 @@ func (e *Engine) propose(t replica.Instant, from wire.Caller, body []byte) {
 	}
 	view, incarnation := e.core.Standing()
 	proposal, ok := e.read(&p, from.Ticket)
-	if e.state.Level() < feature.Proposals {
-		ok = false // another member might not merge it
-	}
 	recorded := ok && e.core.Record(t.Now, proposal)
 	if e.leader.CountProposal(recorded); !recorded {
 		return // the client needs no reason: the log decides
@@ -130,7 +126,7 @@ func (e *Engine) reportLogged() {
 		e.logged = 0 // another term
 	}
 	var terms leader.Terms
-	if view, incarnations, ok := e.core.EarlyTerms(); ok && e.state.Level() >= feature.Proposals {
+	if view, incarnations, ok := e.core.EarlyTerms(); ok {
 		terms = leader.Terms{View: view, Incarnations: incarnations}
 	}
 	e.leader.Logged(total-e.logged, terms)

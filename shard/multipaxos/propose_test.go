@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/transport"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/tapir"
 	"github.com/anodekv/anode/txn/twopc/participant"
@@ -63,21 +61,6 @@ func TestProposals(t *testing.T) {
 	if !decided || answers[wire.KindEarly] != 1 || answers[wire.KindNoted] != 2 || answers[wire.KindTxnReply] != 1 {
 		t.Errorf("decided %v, %v", decided, answers)
 	}
-}
-
-// In a rolling upgrade, a member that does not merge could lead next.
-func TestNoEarlyDecisionsBeforeAllMembersMerge(t *testing.T) {
-	if answers := earlyInUpgrade(t); answers != 0 {
-		t.Errorf("%d early answers", answers)
-	}
-}
-
-func earlyInUpgrade(t *testing.T) int {
-	g := newGroup(t, bothKeys)
-	g.levels[2].Allowed = feature.Proposals - 1
-	g.members[2] = g.boot(2, &replica.MemoryDisk{}, replica.UserSpace{}) // the group has not formed yet
-	_, answers := proposeToAll(t, g)
-	return answers[wire.KindEarly] + answers[wire.KindNoted]
 }
 
 // A follower that is behind sends the leader what its log lacks, again and again. The transaction

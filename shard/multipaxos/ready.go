@@ -75,7 +75,7 @@ func (e *Engine) followLog(t replica.Instant, out *replica.Ready) (ended bool) {
 	if r.Role != nil {
 		e.takeRole(t, *r.Role)
 	}
-	e.leader.Followed(followed(e.core, e.state.Level(), r.Lease)) // before any vote of this Ready leaves
+	e.leader.Followed(followed(e.core, r.Lease)) // before any vote of this Ready leaves
 	e.resume(t)
 	e.reportLogged()
 	if r.Members != nil {

@@ -1,7 +1,6 @@
 package multipaxos
 
 import (
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/wire"
@@ -45,9 +44,6 @@ func (c *steadyClock) compare(now wire.Time, wall txn.Timestamp) (stepped bool) 
 
 // watch makes a leader log the steps of the wall clocks. It runs before the core makes entries.
 func (c *steadyClock) watch(now wire.Time, core *paxos.Core, state *participant.State) {
-	if state.Level() < feature.Disks {
-		return
-	}
 	wall := txn.Timestamp(core.Wall(now))
 	if !c.leads {
 		var last txn.Timestamp

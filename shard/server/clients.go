@@ -27,15 +27,14 @@ func (d *discovery) answerClient(from wire.Addr, f *wire.Frame, now int64) (repl
 	case !proved:
 		d.counters.Challenged++
 		reply = wire.Frame{Header: wire.Header{Kind: wire.KindChallenge}}
-	case unserved && f.Kind == wire.KindTopology:
-		reply = d.demandLogin(f)
+	case f.Kind == wire.KindTopology && f.Op == 0 && f.Incarnation < wire.FollowsSlots:
+		reply = refuseOldClient(f)
+	case unserved && f.Kind == wire.KindTopology: // the header tells the client to log in
+		reply = wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, View: f.View}}
 	case unserved, user != nil && user.Revoked: // the login tells a revoked client why
 		d.unreadable(from, f.View, f.Ticket, now)
 	case f.Kind == wire.KindTopology:
 		d.counters.Answered++
-		if f.Op != 0 && f.Incarnation < wire.FollowsSlots { // an open client, which may be idle
-			d.node.status.oldClients.saw(from)
-		}
 		// The ticket may be of an earlier founding. Its holder learns only that.
 		if reply = d.answerTopology(f); user == nil {
 			reply.Body = nil
@@ -52,18 +51,14 @@ func (d *discovery) answerClient(from wire.Addr, f *wire.Frame, now int64) (repl
 	return reply
 }
 
-// demandLogin returns what a question for the layout gets in clear if encryption is required. The
-// header has the mode. An older client that is being opened does not look at that. It gets an
-// invalid layout, so that its error says what to do.
-func (d *discovery) demandLogin(question *wire.Frame) wire.Frame {
-	reply := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, View: question.View}}
-	if question.Op == 0 {
-		advice := topology.Group{Members: []string{"THIS CLUSTER REQUIRES ENCRYPTION: rebuild the program with a newer version of anode"}}
-		reply.Op, reply.Body = 1, txn.TopologyReplyBody.Append(nil, &txn.TopologyReply{Topology: topology.Topology{
-			Cluster: 1, Map: topology.NewMap(1), Nodes: []topology.Node{{Name: "-", Host: "-", Port: 1}}, Groups: []topology.Group{advice},
-		}})
-	}
-	return reply
+// refuseOldClient answers a client that is being opened, and is too old to follow slots. It knows
+// no refusal. So it gets an invalid layout, and its error says what to do.
+func refuseOldClient(question *wire.Frame) wire.Frame {
+	advice := topology.Group{Members: []string{"THIS CLIENT IS TOO OLD: rebuild the program with a newer version of anode"}}
+	body := txn.TopologyReplyBody.Append(nil, &txn.TopologyReply{Topology: topology.Topology{
+		Cluster: 1, Map: topology.NewMap(1), Nodes: []topology.Node{{Name: "-", Host: "-", Port: 1}}, Groups: []topology.Group{advice},
+	}})
+	return wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, View: question.View, Op: 1}, Body: body}
 }
 
 // answerAdmin takes the facts of a command about nodes, and returns the directory. While encryption

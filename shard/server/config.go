@@ -176,6 +176,9 @@ func (c *Config) setDefaults() error {
 	if c.FeatureLevel == 0 {
 		c.FeatureLevel = feature.Newest
 	}
+	if c.FeatureLevel < feature.Oldest {
+		return fmt.Errorf("node %q: the feature level is limited to %d, and shards serve only from level %d on: remove the limit", c.Name, c.FeatureLevel, feature.Oldest)
+	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}

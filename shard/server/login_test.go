@@ -282,7 +282,7 @@ var loginScenarios = map[string]loginScenario{
 		from.proof = ask(wire.KindTopology, 0).Chosen
 		var r txn.TopologyReply
 		s.must(txn.TopologyReplyBody.Decode(ask(wire.KindTopology, 0).Body, &r))
-		if err := r.Topology.Validate(); !strings.Contains(complaint(err), "REQUIRES ENCRYPTION") {
+		if err := r.Topology.Validate(); !strings.Contains(complaint(err), "THIS CLIENT IS TOO OLD: rebuild") {
 			return fmt.Sprintf("an older client gets %+v: %v", r.Topology, err)
 		}
 		for _, kind := range []wire.Kind{wire.KindTopology, wire.KindStatus, wire.KindDirectory} {

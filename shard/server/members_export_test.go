@@ -25,11 +25,10 @@ func (n *Node) BlockPort(name string, id topology.ID) {
 	n.blocked.set(name, n.replicaAddr(name, id), errors.New("refused"))
 }
 
-// SawClientsLongAgo gives the node an old client and one in clear, whose minute is over.
+// SawClientsLongAgo gives the node a client in clear, whose minute is over.
 func (n *Node) SawClientsLongAgo() {
-	for _, c := range []*recentClients{&n.status.oldClients, &n.status.clearClients} {
-		c.mu.Lock()
-		c.seen = map[wire.Addr]time.Time{{}: {}}
-		c.mu.Unlock()
-	}
+	c := &n.status.clearClients
+	c.mu.Lock()
+	c.seen = map[wire.Addr]time.Time{{}: {}}
+	c.mu.Unlock()
 }

@@ -27,7 +27,7 @@ func TestAForgedAddressIsNotFlooded(t *testing.T) {
 	base := netip.MustParseAddrPort(c.servers()[0])
 	client := newSocket(t, c.frameKeys())
 	client.prove(top)
-	header := wire.Header{Cluster: wire.ClusterID(top.Cluster), Chosen: client.proof, Sender: wire.ClientSender}
+	header := wire.Header{Cluster: wire.ClusterID(top.Cluster), Chosen: client.proof, Sender: wire.ClientSender, Incarnation: wire.FollowsSlots}
 	for name, c := range map[string]struct {
 		to   wire.Addr
 		key  wire.Key

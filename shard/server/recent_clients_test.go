@@ -9,13 +9,8 @@ import (
 
 func TestClientsCountBeforeTheNextStatusIsMade(t *testing.T) {
 	n := newNode(Config{}, nil)
-	n.status.oldClients.saw(netip.MustParseAddrPort("127.0.0.2:1"))
-	n.status.oldClients.saw(netip.MustParseAddrPort("127.0.0.2:2"))
 	n.status.clearClients.saw(netip.MustParseAddrPort("127.0.0.3:1"))
 	s := n.status.latest()
-	if s.OldClients != 2 || !slices.Equal(s.OldHosts, []string{"127.0.0.2"}) {
-		t.Errorf("%d old clients at %v", s.OldClients, s.OldHosts)
-	}
 	if s.ClearClients != 1 || !slices.Equal(s.ClearHosts, []string{"127.0.0.3"}) {
 		t.Errorf("%d clients in clear at %v", s.ClearClients, s.ClearHosts)
 	}

@@ -108,7 +108,7 @@ func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64
 		Misplaced:   func(who wire.ReplicaID, from wire.Addr) { n.misplaced(n.place(id), who, from) },
 		DiskFails:   func(err error) { n.diskFails(n.place(id), err) },
 		ClockSet:    n.clockSet, AwaitSync: n.cfg.Durability == Sync,
-		Offloads: n.cfg.Offload.Offloads(), Clock: n.cfg.Clock, OldClient: n.status.oldClients.saw,
+		Offloads: n.cfg.Offload.Offloads(), Clock: n.cfg.Clock,
 		Loses: n.cfg.Loses, Cuts: n.cfg.Cuts,
 	}
 	if n.cfg.Encryption == wire.EncryptionOn {

@@ -79,7 +79,7 @@ func TestAddedShardsOutliveRestartsAndDisks(t *testing.T) {
 		for _, r := range s.Replicas {
 			owned = append(owned, r.Slots.Owned)
 		}
-		return slices.Equal(owned, []int{8192, 8192, 0}) && s.OldClients == 0
+		return slices.Equal(owned, []int{8192, 8192, 0})
 	})
 	if strings.Contains(e.log.text(), "configuration:") {
 		t.Error("a node warns of the configuration with which it was founded")

@@ -52,7 +52,6 @@ type reporter struct {
 	summary      atomic.Pointer[summary] // the latest status for clients
 	disk         diskFacts
 	clearClients recentClients // they would fail with encryption: required
-	oldClients   recentClients // they would fail when slots move
 }
 
 // watch examines the node until it stops. It makes the status that clients get, and logs changes.
@@ -76,7 +75,6 @@ func (r *reporter) watch(run context.Context, examine func(context.Context) (*he
 	look() // clients may ask at once; the log waits for the first tick
 	for r.awaitLook(run, tick) {
 		r.clearClients.expire(time.Now())
-		r.oldClients.expire(time.Now())
 		state, problems := look()
 		if run.Err() != nil {
 			return // the replicas end because the node stops
@@ -224,11 +222,11 @@ func (n *Node) askAll(ctx context.Context) []report {
 func (s *hosted) state(r *replica.Replica, slotsPlanned bool) report {
 	e := engineOf(r)
 	out := health.Replica{
-		Now: replica.SystemClock{}.Now().Now, State: e.State(), Presence: e.Presence(), Rejected: r.Rejected(), Rollback: e.Rollback(),
+		Now: replica.SystemClock{}.Now().Now, State: e.State(), Presence: e.Presence(), Rejected: r.Rejected(), Rollback: e.Rollback(), Raise: e.Raise(),
 		Offload: s.describeOffload(r), Hash: e.Hash(), Counters: r.Counters(), Transactions: e.Transactions(), Traffic: e.Traffic(),
 	}
 	out.Clock.Time, out.Clock.Ahead = e.ClockAhead(out.Now)
-	out.Clock.Level, out.Memory = e.Participant().Level(), e.Participant().Footprint()
+	out.Memory = e.Participant().Footprint()
 	out.Contended, out.ContendedFor = e.Contended()
 	if out.Role.Serving {
 		out.Usage = e.Usage()

@@ -39,7 +39,7 @@ func (r *reporter) describe(v *gossip.View, state *health.Node, problems []admin
 	self, _ := v.Directory.Node(name)
 	out := admin.NodeStatus{
 		Node: name, Cluster: v.Topology.Cluster, Zone: self.Zone, Durability: state.Durability, Offload: state.Offload,
-		Problems: problems, Normal: admin.Ready(problems), Replicas: []admin.ReplicaStatus{}, OldClients: s.OldClients,
+		Problems: problems, Normal: admin.Ready(problems), Replicas: []admin.ReplicaStatus{},
 		DiskFree: r.disk.free(),
 		Memory:   admin.MemoryStatus{Limit: r.memory.Plan().Limit, Data: r.memory.Taken(), DataLimit: r.memory.DataLimit()},
 		Access: admin.AccessStatus{Encryption: s.Encryption, ClearClients: s.ClearClients, ClearHosts: s.ClearHosts,

@@ -118,7 +118,6 @@ func (r *reporter) latest() summary {
 		s.EncryptionState = status.Provisional
 	}
 	s.ClearClients, s.ClearHosts = r.clearClients.count()
-	s.OldClients, s.OldHosts = r.oldClients.count()
 	return s
 }
 

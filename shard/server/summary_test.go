@@ -181,6 +181,6 @@ func TestANodeForgetsClientsThatHaveGone(t *testing.T) {
 	n.SawClientsLongAgo()
 	s.eventually("the status counts no clients", func() bool {
 		got := n.Describe(t.Context())
-		return got.OldClients == 0 && got.Access.ClearClients == 0
+		return got.Access.ClearClients == 0
 	})
 }

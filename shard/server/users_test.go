@@ -129,15 +129,14 @@ func TestRightsHoldWhenTheCommandReturns(t *testing.T) {
 	}
 }
 
-func TestUsersNeedEncryptionAndTheirLevel(t *testing.T) {
+func TestUsersNeedEncryption(t *testing.T) {
 	for name, test := range map[string]struct {
 		nodes  int
 		change func(*server.Config)
 		kind   error
 		text   string
 	}{
-		"off":   {1, func(cfg *server.Config) { cfg.Encryption = wire.EncryptionOff }, client.ErrUnsupported, "set encryption to on"},
-		"level": {1, func(cfg *server.Config) { cfg.FeatureLevel = 9 }, client.ErrUnsupported, "feature level 10"},
+		"off": {1, func(cfg *server.Config) { cfg.Encryption = wire.EncryptionOff }, client.ErrUnsupported, "set encryption to on"},
 		"one node off": {3, func(cfg *server.Config) {
 			if cfg.Name == "n2" {
 				cfg.Encryption = wire.EncryptionOff

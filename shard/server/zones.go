@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/shard/gossip"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/txn/topology"
@@ -17,8 +16,7 @@ import (
 // Only the process that has bootstrapped the cluster does this. So no restart or upgrade moves data
 // unasked.
 func (f *facts) spreadOverZones(run context.Context) {
-	if s := f.standing(); !f.cfg.founds() || !s.Founder || s.Recalled || s.Unnumbered ||
-		f.cfg.FeatureLevel < feature.Members || !placedByDefault(f.cfg.Topology) {
+	if s := f.standing(); !f.cfg.founds() || !s.Founder || s.Recalled || s.Unnumbered || !placedByDefault(f.cfg.Topology) {
 		return
 	}
 	for !f.view().Directory.Bootstrapped() {

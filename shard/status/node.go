@@ -46,10 +46,9 @@ type Node struct {
 	Cores int
 	// RingFree is the shared memory that is left for further replicas, or -1 for no known limit.
 	RingFree int64
-	// OldClients and OldHosts are like ClearClients and ClearHosts, for the clients that cannot
-	// follow hash slots to other shards.
-	OldClients int
-	OldHosts   []string
+	// UnusedCount and UnusedHosts are empty. They keep the positions of the following fields.
+	UnusedCount int
+	UnusedHosts []string
 	// Shares are by shard, once a plan has named slots. They include the shards that it adds.
 	Shares []Share
 	// LossWindow is the loss window of durability async. It is 0 with any other durability, and

@@ -44,8 +44,8 @@ type Config struct {
 	Durability server.Durability `json:"Durability"`
 	// Encryption is the setting of the nodes.
 	Encryption wire.Encryption `json:"Encryption"`
-	// BatchCommands is the maximum number of commands per log entry; 0 is no limit. With 1 nothing
-	// is batched: the nodes stay at a feature level without merged transactions and silent entries.
+	// BatchCommands is the maximum number of commands per log entry; 0 is no limit. With 1 the
+	// clients of a [Meter] merge no transactions either.
 	BatchCommands int `json:"BatchCommands"`
 	// Settings has additional keys of the nodes' configuration file, for example "lease": "0s".
 	Settings map[string]string `json:"Settings"`

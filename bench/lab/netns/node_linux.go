@@ -13,8 +13,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-
-	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 // Program is the path of the command anode that the nodes run.
@@ -46,9 +44,6 @@ func (l *Lab) writeConfig(i int) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "node: %s\nadmin: %q\ndata-dir: %s\nkey-file: %s\ndurability: %v\noffload: %v\nbatch-commands: %d\n",
 		n.Name, n.admin(), l.dataDir(n.Name), filepath.Join(l.Dir(), "keys"), cfg.Durability, cfg.Offload, cfg.BatchCommands)
-	if cfg.BatchCommands == 1 && cfg.Settings["feature-level"] == "" {
-		fmt.Fprintf(&b, "feature-level: %d\n", feature.Parts-1)
-	}
 	fmt.Fprintf(&b, "encryption: %v\n", cfg.Encryption)
 	if len(cfg.Zones) > 0 {
 		fmt.Fprintf(&b, "zone: %s\n", cfg.Zones[i%len(cfg.Zones)])

@@ -189,7 +189,7 @@ func (r recorder) Damage() workloads.Damage {
 	switch {
 	case r.c.s.torn:
 		return workloads.Torn
-	case r.c.s.memory.void && r.c.s.ledger != nil && r.c.s.plan().OnlyLevel == 0:
+	case r.c.s.memory.void && r.c.s.ledger != nil:
 		return workloads.Cut
 	case r.c.s.memory.void:
 		return workloads.Lost

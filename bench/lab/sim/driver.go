@@ -26,8 +26,6 @@ type driver struct {
 	// misled means that it does not, and that a call has failed because of a move.
 	follows, misled bool
 	ticket          ticket
-	// lastRelease means that it uses no feature that the last release lacks.
-	lastRelease bool
 
 	coord *coordinator.Coordinator
 	name  txn.ClientID // of coord
@@ -148,9 +146,6 @@ func (d *driver) step(addr wire.Addr, f *wire.Frame) {
 	}
 	from := coordinator.Target{Group: f.Group, Replica: f.Sender}
 	d.coord.Proved(d.now(), from, f.Kind, f.Chosen)
-	if d.lastRelease {
-		f.Body = atLastRelease(f.Kind, f.Body)
-	}
 	d.coord.Step(d.now(), from, f.Kind, f.Body)
 }
 

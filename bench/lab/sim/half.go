@@ -59,7 +59,7 @@ const halfPrefix = scratchPrefix + "half/"
 
 // canPlayHalf reports whether a power cut of one group can leave another one running.
 func (p Plan) canPlayHalf() bool {
-	return p.async() && p.Groups == 5 && p.OnlyLevel == 0 && !p.Changes && !p.Moves && !p.Access
+	return p.async() && p.Groups == 5 && !p.Changes && !p.Moves && !p.Access
 }
 
 // playHalf plays the script once.

@@ -174,14 +174,11 @@ func (s *hosted) shardConfig() participant.Config {
 	return participant.Config{Group: s.group, Map: s.c.topology.Map, HistoryBytes: s.c.plan.historyBytes() * int64(1+s.host.id%3)}
 }
 
-// staysOld reports whether the replica behaves like the release of [Plan.OnlyLevel].
-func (s *hosted) staysOld() bool { return s.c.plan.OnlyLevel != 0 && s.host.id >= s.c.plan.upgraded }
-
 // levels returns the feature levels that the replica knows. Each replica that starts again runs a
 // newer version of the program, so that the group is upgraded while other things happen to it.
 func (s *hosted) levels() paxos.Levels {
 	known := s.c.plan.firstLevel()
-	if (s.starts > 0 || s.c.plan.upgraded > 0) && !s.staysOld() {
+	if s.starts > 0 {
 		known = feature.Newest + 1
 	}
 	return paxos.Levels{Known: known, Allowed: s.c.plan.allowed(known)}

@@ -398,16 +398,11 @@ func (j *journal) load(complete bool) (*paxos.SavedState, *multipaxos.Saved) {
 }
 
 // OnDisk implements [replica.AsyncJournal].
-func (j *journal) OnDisk() (wire.View, wire.Op) {
-	if j.s.staysOld() {
-		return j.last()
-	}
-	return j.Durable()
-}
+func (j *journal) OnDisk() (wire.View, wire.Op) { return j.Durable() }
 
 // WriteNow implements [replica.AsyncJournal]. The write overtakes the one that waits for its time.
 func (j *journal) WriteNow() {
-	if len(j.waiting) == 0 || j.s.staysOld() {
+	if len(j.waiting) == 0 {
 		return
 	}
 	last := j.waiting[len(j.waiting)-1].JournalRecords

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math/rand"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 )
 
@@ -27,8 +26,8 @@ const (
 // use something else: another hash, overflow records, pooled buffers, or shared entries.
 var paddings = []int{1000, 1400, 1400, 4 << 10, 20 << 10}
 
-// drawLarge gives some runs large values. Half of them begin at an old feature level, and
-// reach the newest one when all replicas have restarted.
+// drawLarge gives some runs large values. Half of them begin at the level of the last
+// release, and reach the newest one when all replicas have restarted.
 func (p *Plan) drawLarge(seed int64) {
 	r := rand.New(rand.NewSource(seed ^ 0x6c61726765))
 	p.Large = r.Float64() < largeRuns
@@ -38,20 +37,6 @@ func (p *Plan) drawLarge(seed int64) {
 		// never recover under load, and no further fault would be possible.
 		p.Garbage = min(p.Garbage, 64<<10)
 	}
-}
-
-// firstLevel returns the newest feature level that a replica knows before its first restart.
-func (p Plan) firstLevel() wire.Level {
-	if p.OnlyLevel != 0 {
-		return p.OnlyLevel
-	}
-	if p.OlderLevel && p.lastRelease {
-		return beforeWithdrawals
-	}
-	if p.OlderLevel {
-		return feature.Disks - 1
-	}
-	return feature.Newest
 }
 
 // allowed returns the newest feature level that a replica allows, of those that it knows.

@@ -43,7 +43,7 @@ type lasting struct {
 func runLasting(seed int64) (Report, error) {
 	i := int(uint64(seed) % uint64(len(shardFaults)+len(lastingFaults)+len(troubles)))
 	if i < len(shardFaults) {
-		return newShardOutage(seed, shardFaults[i], 0).run()
+		return newShardOutage(seed, shardFaults[i]).run()
 	}
 	i -= len(shardFaults)
 	if i >= len(lastingFaults) {

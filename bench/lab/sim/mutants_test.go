@@ -55,7 +55,13 @@ func TestMutants(t *testing.T) {
 	}))
 	mutant.Catch(t, "snapshot-loses-state", "two power cuts", func() string { return cutPowerTwice(t) })
 	mutant.Catch(t, "cold-start-without-merge", "power cuts in the simulator", mutant.Seeds(2*mutantSeeds, func(seed int64) string {
-		if _, err := runRollback(seed); err != nil {
+		if _, err := (Mode{Power: true}).Run(seed, Cut{}); err != nil {
+			return err.Error()
+		}
+		return ""
+	}))
+	mutant.Catch(t, "never-withdraws", "an outage of a shard", mutant.Seeds(mutantSeeds, func(seed int64) string {
+		if _, err := newShardOutage(seed, shardFaults[0]).run(); err != nil {
 			return err.Error()
 		}
 		return ""

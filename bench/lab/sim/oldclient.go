@@ -15,8 +15,7 @@ import (
 const clientOutdated = "request of a client that never asks again, after a change"
 
 // oldClient reads and writes registers with a bare coordinator. It shares no requests and repeats
-// nothing, and its votes cannot be withdrawn. In most runs it keeps its layout, as the first
-// releases did. It is also the reader of each [deposal].
+// nothing. In most runs it keeps its layout. It is also the reader of each [deposal].
 type oldClient struct {
 	*driver
 	written int
@@ -25,7 +24,6 @@ type oldClient struct {
 func (s *simulation) startOldClient() {
 	s.old = &oldClient{driver: s.newDriver(oldClientHost, s.w.chance(0.2))}
 	s.old.user = s.plan().Clients // that of the stranger, whose rights never change
-	s.old.lastRelease = true
 	s.old.rest()
 }
 

@@ -150,7 +150,7 @@ func (n *nemesis) drainDead() func() {
 	c, h := n.c, n.c.expendable()
 	// The commands refuse this while a shard needs the host to reach the level of changes.
 	if h == nil || len(h.hosted) == 0 || slices.ContainsFunc(h.hosted, func(s *hosted) bool {
-		return s.engine == nil || s.engine.Participant().Level() < feature.Members
+		return s.engine == nil || s.engine.Participant().Level() < feature.Oldest
 	}) {
 		return nil
 	}

@@ -32,15 +32,11 @@ type Plan struct {
 	// Large says that some values have up to 40 kB. With OlderLevel, the replicas do not know the
 	// newest feature level until they restart.
 	Large, OlderLevel bool
-	// lastRelease says that this older level is that of the last release.
-	lastRelease bool
+	// storedLevel, if not 0, is a level below the floor. The replicas know no higher one until they
+	// restart, so they serve nobody until then, and leave a log of that level.
+	storedLevel wire.Level
 	// Narrow says that links drop all datagrams above a size.
 	Narrow bool
-	// OnlyLevel, if not 0, is the feature level at which the groups stay. Like the release of that
-	// level, their leaders do not wait for disks.
-	OnlyLevel wire.Level
-	// upgraded is the number of hosts, from the first one on, to which OnlyLevel does not apply.
-	upgraded int
 	// geography says which hosts are at a distance from each other, which is a delay one way.
 	geography geography
 	distance  wire.Duration

@@ -73,7 +73,7 @@ func (p *Plan) drawPower(seed int64) {
 	case 1:
 		p.Hosts, p.Groups = 3, 2+r.Intn(3)
 	}
-	p.Journal, p.AwaitSync, p.OlderLevel = true, r.Intn(4) == 0, p.lastRelease
+	p.Journal, p.AwaitSync = true, r.Intn(4) == 0
 	p.Early = p.Early || p.AwaitSync && r.Intn(4) > 0
 	p.Accounts = []int{6, 20}[r.Intn(2)]
 	p.AwaitSync = p.AwaitSync || r.Intn(5) < 2 // together more than half of the seeds

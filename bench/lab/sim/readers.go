@@ -8,7 +8,6 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/bench/workloads"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn"
@@ -102,7 +101,7 @@ func (c *caller) readSeries(ctx context.Context) {
 func (c *caller) drawRead(ctx context.Context) func() bool {
 	key, expiring := c.AnyRegister(), c.s.c.expiries.created
 	switch n := c.Rand.IntN(10); {
-	case n == 0 && c.s.plan().allowed(feature.Newest) >= feature.Expiry:
+	case n == 0:
 		return func() bool { return c.readDurable(ctx) }
 	case n == 1 && len(expiring) > 0:
 		key = expiring[len(expiring)-1]

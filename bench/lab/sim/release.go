@@ -5,39 +5,28 @@ import (
 
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn"
 )
 
-// Nodes and clients of the last release that cannot withdraw a vote. Later levels change no
-// transaction.
+// Feature levels. Every group begins with a log below [feature.Oldest], and its first leader raises
+// it. Some runs then stay at the level of the last release until all replicas have restarted.
 
 const (
-	beforeWithdrawals = feature.Withdraw - 1
-	// lastReleaseRuns is the share of the runs that begin at that level.
+	// lastReleaseRuns is the share of such runs, besides those with large values.
 	lastReleaseRuns = 0.15
-	lastReleaseRun  = "run that begins at the last feature level without withdrawals"
+	lastReleaseRun  = "run that begins at the feature level of the last release"
 )
 
-// drawLastRelease lets some runs begin at the level before withdrawals. Each group leaves it when
-// all its replicas have restarted, so transactions meet shards of both levels.
 func (p *Plan) drawLastRelease(seed int64) {
-	if !p.OlderLevel && rand.New(rand.NewSource(seed^0x72656c65617365)).Float64() < lastReleaseRuns {
-		p.OlderLevel, p.lastRelease = true, true
-	}
+	p.OlderLevel = p.OlderLevel || rand.New(rand.NewSource(seed^0x72656c65617365)).Float64() < lastReleaseRuns
 }
 
-// atLastRelease hides newer feature levels in an answer. A coordinator that gets only such answers
-// sends what one of the last release does.
-func atLastRelease(kind wire.Kind, body []byte) []byte {
-	var vote txn.TxnReply
-	var session txn.SessionReply
-	switch {
-	case kind == wire.KindTxnReply && txn.TxnReplyBody.Decode(body, &vote) == nil:
-		vote.Level = min(vote.Level, beforeWithdrawals)
-		return txn.TxnReplyBody.Append(nil, &vote)
-	case kind == wire.KindSessionReply && txn.SessionReplyBody.Decode(body, &session) == nil:
-		session.Level = min(session.Level, beforeWithdrawals)
-		return txn.SessionReplyBody.Append(nil, &session)
+// firstLevel returns the newest feature level that a replica knows before its first restart.
+func (p Plan) firstLevel() wire.Level {
+	if p.storedLevel != 0 {
+		return p.storedLevel
 	}
-	return body
+	if p.OlderLevel {
+		return feature.LastRelease
+	}
+	return feature.Newest
 }

@@ -62,7 +62,7 @@ func DrawSettings(seed int64) Settings {
 		BatchCommands:      sometimes(r, 1, 1<<20),
 		DatagramBytes:      sometimes(r, 576, transport.MaxDatagram),
 		WatchHistory:       sometimes[int64](r, 2<<20, 4<<30),
-		Level:              sometimes(r, feature.First, feature.Newest),
+		Level:              sometimes(r, feature.Oldest, feature.Newest),
 	}
 	s.BatchBytes = sometimes(r, 256, cmp.Or(s.DatagramBytes, transport.MaxDatagram)-wire.HeaderSize)
 	s.Election = cmp.Or(sometimes(r, 2*s.Heartbeat, minute), min(s.Heartbeat*(usual.Election/usual.Heartbeat), minute))
@@ -128,9 +128,6 @@ func (s *Settings) undrawTiming() {
 
 // limit takes back what would make a mode too slow, or leave it without its subject.
 func (m Mode) limit(s Settings, seed int64) Settings {
-	if s.Level != 0 {
-		s.Level = max(s.Level, m.leastLevel())
-	}
 	if m.Power || (m.Loss || m.Lasting) && s.Replicas == 1 { // they need overlapping groups, or followers
 		s.Replicas = 0
 	}
@@ -148,23 +145,6 @@ func (m Mode) limit(s Settings, seed int64) Settings {
 		s.LossWindow = min(s.LossWindow, lossWindow)
 	}
 	return s
-}
-
-// leastLevel returns the feature level that has all that a mode uses and judges.
-func (m Mode) leastLevel() wire.Level {
-	switch {
-	case m.Lasting:
-		return feature.Withdraw
-	case m.Power:
-		return feature.Whole
-	case m.Moves:
-		return feature.Slots
-	case m.Access:
-		return feature.Users
-	case m.Changes:
-		return feature.Members
-	}
-	return feature.First
 }
 
 // mostReplicas bounds those of all groups, for the processor time.

@@ -25,7 +25,7 @@ func TestAllModesDrawSettings(t *testing.T) {
 		"loss":         Mode{Loss: true}.newLoss(seed).plan(),
 		"lasting":      newLasting(seed, lastingFaults[0]).plan(),
 		"bystander":    newBystander(seed, troubles[0]).plan(),
-		"shard outage": newShardOutage(seed, shardFaults[0], 0).plan(),
+		"shard outage": newShardOutage(seed, shardFaults[0]).plan(),
 	}
 	for name, p := range plans {
 		if !p.Settings.Drawn() {
@@ -39,7 +39,7 @@ func TestRunsHaveEveryFeatureLevel(t *testing.T) {
 	for seed := range int64(2000) {
 		seen[Mode{}.limit(DrawSettings(FirstWithSettings+seed), seed).Level] = true
 	}
-	for level := feature.First; level <= feature.Newest; level++ {
+	for level := feature.Oldest; level <= feature.Newest; level++ {
 		if !seen[level] {
 			t.Errorf("no run has level %d", level)
 		}

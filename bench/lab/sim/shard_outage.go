@@ -44,14 +44,13 @@ type shardOutage struct {
 	queueing int
 }
 
-// newShardOutage builds a cluster that stays at a feature level. 0 is the newest.
-func newShardOutage(seed int64, fault shardFault, level wire.Level) *shardOutage {
+func newShardOutage(seed int64, fault shardFault) *shardOutage {
 	s := newPlanned(seed, false, Cut{}, func(p *Plan) {
 		p.drawSettings(seed, Mode{Lasting: true})
 		p.Hosts, p.Replicas, p.Groups, p.Clients = 3, 3, 3, 0
 		p.Window, p.Batch, p.Keep, p.Retention, p.Garbage = 64, 1336, 0, 30*wire.Second, 4<<20
 		p.Journal, p.Large, p.OlderLevel = p.Journal || fault.needsJournal, false, false
-		p.Kernel, p.OnlyLevel = KernelPlan{}, level
+		p.Kernel = KernelPlan{}
 		p.longHistory = true
 	})
 	s.mortality, s.stranger = 0, nil

@@ -123,7 +123,7 @@ func (a *admin) later() {
 func (a *admin) command() {
 	s, c := a.s, a.s.c
 	ready := len(a.newest) > 0 || !slices.ContainsFunc(c.liveGroups(), func(group []*hosted) bool {
-		return !slices.ContainsFunc(running(group), func(r *hosted) bool { return r.engine.Participant().Level() >= feature.Users })
+		return !slices.ContainsFunc(running(group), func(r *hosted) bool { return r.engine.Participant().Level() >= feature.Oldest })
 	})
 	switch {
 	case s.healed:

@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/bench/workloads"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // keyPrefix begins the keys of package workloads.
@@ -31,20 +28,18 @@ type workload struct {
 	name  string
 	share int
 	do    func(*caller, context.Context)
-	// level is the feature level that it needs, or 0.
-	level wire.Level
 }
 
 // allWorkloads returns the workloads of the torture, and those that need the simulator's checks.
 func allWorkloads() []workload {
 	all := []workload{
-		{"expiry", 20, (*caller).useExpiring, feature.Expiry},
-		{"tickets", 2, (*caller).drawTicket, 0},
-		{"locks", 2, (*caller).useLock, feature.Expiry},
-		{"scratch", 1, (*caller).useScratch, 0},
+		{"expiry", 20, (*caller).useExpiring},
+		{"tickets", 2, (*caller).drawTicket},
+		{"locks", 2, (*caller).useLock},
+		{"scratch", 1, (*caller).useScratch},
 	}
 	for _, w := range workloads.All() {
-		all = append(all, workload{w.Name, w.Share, func(c *caller, ctx context.Context) { w.Do(&c.Worker, ctx) }, 0})
+		all = append(all, workload{w.Name, w.Share, func(c *caller, ctx context.Context) { w.Do(&c.Worker, ctx) }})
 	}
 	return all
 }
@@ -61,7 +56,7 @@ func workloadSituations() (all []Situation) {
 
 // drawMix gives each run a favourite workload, whose transactions then often meet each other.
 func (s *simulation) drawMix() {
-	s.mix = slices.DeleteFunc(allWorkloads(), func(w workload) bool { return w.level > s.plan().allowed(feature.Newest) })
+	s.mix = allWorkloads()
 	s.mix[s.w.rand.Intn(len(s.mix))].share *= 5
 }
 

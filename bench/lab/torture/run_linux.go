@@ -17,7 +17,6 @@ import (
 	"github.com/anodekv/anode/bench/history"
 	"github.com/anodekv/anode/bench/lab/netns"
 	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
@@ -189,9 +188,6 @@ func (r *run) labConfig(clocks string) netns.Config {
 	}
 	if r.Plan.Moves {
 		c.Settings["session-timeout"] = sessionTimeout.String()
-	}
-	if r.Plan.operated() || r.Plan.Access || r.Delay > 0 { // the lab would keep nodes with one command per entry at an earlier level
-		c.Settings["feature-level"] = fmt.Sprint(feature.Newest)
 	}
 	return c
 }

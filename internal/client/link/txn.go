@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -50,8 +49,6 @@ type Large interface {
 	Tentative() bool
 	// WrittenTTL returns the time to live that the transaction has given to a known key, or 0.
 	WrittenTTL(key string) time.Duration
-	// LevelAt returns the last known feature level of the shard of a key.
-	LevelAt(key string) wire.Level
 }
 
 // Assumptions let a transaction go on with assumed values, and read the keys later, all in one

@@ -4,8 +4,9 @@
 // No other package has the number of a level, or another name for it. For a new one, add a row here
 // and in docs/upgrading.md, and raise [Newest].
 //
-// Below a level, shards ignore the fields that it brings, or skip the whole command, as older
-// versions do. So a client must not send them then.
+// A shard serves only from [Oldest] on. The levels below it are for the replay of stored entries
+// (package participant), and for the raise to [Oldest] (package rollback). No other code needs
+// them.
 package feature
 
 import "github.com/anodekv/anode/paxos/wire"
@@ -62,6 +63,8 @@ const (
 	// proposal, and a new leader merges it with that time.
 	Gate wire.Level = 18
 
+	// Oldest is the oldest level at which a shard serves. Its leader raises a lower one first.
+	Oldest = Withdraw
 	// Newest is the newest level that this version of the program knows.
 	Newest = Gate
 	// LastRelease is the newest level of the last release.

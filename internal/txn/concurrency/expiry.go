@@ -52,15 +52,13 @@ func (m *Manager) NextSweep() (at wire.Time, awaited, ok bool) {
 func expires(p *Turn) bool { return p.Purpose == forExpiry }
 
 // PlanSweep returns the work of a Sweep until a time, and the keys that it must spare. Unless the
-// work is nil, it must be passed to [Manager.Logged]. A Sweep that cannot spare keys waits as a
-// whole, until its first turn has come.
-func (m *Manager) PlanSweep(now wire.Time, until txn.Timestamp, canSpare bool) (work *txn.Work, spared turn.Spans) {
+// work is nil, it must be passed to [Manager.Logged].
+func (m *Manager) PlanSweep(now wire.Time, until txn.Timestamp) (work *txn.Work, spared turn.Spans) {
 	e := &m.expiry
 	m.waiting.wakeCommands(&txn.Work{Ranges: e.locked})
 	*e = expiry{rested: max(e.rested, now)}
-	spares := canSpare || !slices.ContainsFunc(m.turns.granted, expires)
 	deletes, more := m.state.Sweepable(until, func(key []byte, locked bool) bool {
-		if span, held := m.heldByRun(now, key); held && spares {
+		if span, held := m.heldByRun(now, key); held {
 			spared, locked = append(spared, span), true
 		} else if len(e.locked) < maxLockedDue && (locked || m.claims.Locked(key)) {
 			e.locked = append(e.locked, turn.Key(key))
@@ -78,7 +76,7 @@ func (m *Manager) PlanSweep(now wire.Time, until txn.Timestamp, canSpare bool) (
 			m.Remove(p)
 		}
 	}
-	if e.sweeping = len(deletes) > 0 && (canSpare || len(spared) == 0); !e.sweeping {
+	if e.sweeping = len(deletes) > 0; !e.sweeping {
 		return nil, nil
 	}
 	return work, turn.Join(spared).Coarsen(turn.MaxSpans)

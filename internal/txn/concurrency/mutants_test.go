@@ -14,18 +14,17 @@ import (
 // The scenarios of package leader and the simulator catch the other mutants.
 func TestScenarioMutants(t *testing.T) {
 	for scenario, names := range map[string]string{
-		"hand-over":              "disks-asked-late turn-waits-for-lock read-ignores-lock read-follows-commit",
-		"behind-a-lock":          "moment-behind-lock turn-behind-old-lock",
-		"behind-a-commit":        "commands-wait-for-apply locks-starve-reads loser-claims",
-		"put-between-turns":      "turns-starve-puts",
-		"overtaken":              "readers-starve-writer",
-		"next-run":               "vote-ends-next-turn",
-		"deadlock":               "deadlock-stays older-turn-fails",
-		"reservations":           "reservation-counts-from-grant",
-		"reservation-and-turn":   "reservation-overtakes-turn reservation-waits-for-turn",
-		"expiry-and-turns":       "sweep-takes-no-turn one-sweep-for-each-turn",
-		"expiry-at-an-old-level": "old-sweep-waits-for-all",
-		"expiry-and-locks":       "readers-keep-due-key",
+		"hand-over":            "disks-asked-late turn-waits-for-lock read-ignores-lock read-follows-commit",
+		"behind-a-lock":        "moment-behind-lock turn-behind-old-lock",
+		"behind-a-commit":      "commands-wait-for-apply locks-starve-reads loser-claims",
+		"put-between-turns":    "turns-starve-puts",
+		"overtaken":            "readers-starve-writer",
+		"next-run":             "vote-ends-next-turn",
+		"deadlock":             "deadlock-stays older-turn-fails",
+		"reservations":         "reservation-counts-from-grant",
+		"reservation-and-turn": "reservation-overtakes-turn reservation-waits-for-turn",
+		"expiry-and-turns":     "sweep-takes-no-turn one-sweep-for-each-turn",
+		"expiry-and-locks":     "readers-keep-due-key",
 	} {
 		for name := range strings.FieldsSeq(names) {
 			mutant.Catch(t, name, "a scenario of internal/txn/concurrency", func() (wrong string) {

@@ -39,7 +39,6 @@ type shard struct {
 	now     wire.Time
 	entries [][]*Command // the last one is open
 	due     []txn.Write
-	old     bool
 	nonce   uint64
 	out     strings.Builder
 }
@@ -128,7 +127,7 @@ func (s *shard) step(t *testing.T, d *datadriven.TestData) string {
 	case "end":
 		s.m.End(s.m.Turn(n, 0))
 	case "due":
-		s.due, s.old = append(s.due, c.Work.Writes...), d.HasArg("old")
+		s.due = append(s.due, c.Work.Writes...)
 		s.sweep()
 	case "seal":
 		s.seal()
@@ -217,7 +216,7 @@ func (s *shard) wake() {
 }
 
 func (s *shard) sweep() {
-	if work, _ := s.m.PlanSweep(s.now, 0, !s.old); work != nil {
+	if work, _ := s.m.PlanSweep(s.now, 0); work != nil {
 		c := &Command{Waiter: Waiter{Name: Name{Kind: wire.KindSweep}}, Work: work}
 		s.log(c)
 		s.m.Logged(s.now, c, false)

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"math/rand/v2"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/move"
@@ -98,13 +97,13 @@ func (m *Mover) Due(now wire.Time) (due, look bool) {
 func (m *Mover) Tick(at Moment, d *directory.Directory) duty.List {
 	m.at = at
 	m.reclaim.check(d)
-	look, moves := m.at.Now >= m.lookAt, m.State.Level() >= feature.Slots
+	look := m.at.Now >= m.lookAt
 	if look {
 		m.lookAt = m.at.Now.Add(times.LookEvery)
 		m.publish(d)
 	}
 	switch {
-	case !moves || m.stepping():
+	case m.stepping():
 	case m.reclaim.doubts:
 		m.source.stop()
 		m.reclaim.tick(d)

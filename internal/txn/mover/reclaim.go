@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/move"
@@ -136,7 +135,7 @@ func (c *reclaim) answer(from wire.Addr, asker wire.GroupID, body []byte, unable
 		return false
 	}
 	reply := move.SurveyReply{Nonce: m.Nonce}
-	if !c.enabled || c.State.Level() < feature.Slots {
+	if !c.enabled {
 		reply.Reason, reply.View = unable.Reason, unable.View
 		c.reply(duty.Reply, from, wire.KindSurveyReply, move.SurveyReplyBody.Append(nil, &reply))
 		return true

@@ -53,8 +53,6 @@ func (t *target) receive(from wire.Addr, source wire.GroupID, body []byte, unabl
 	t.hear(m)
 	switch limit := t.at.Memory; {
 	case m.Cancelled:
-	case t.State.Level() < feature.Slots:
-		t.answer(from, m, move.Busy, fmt.Sprintf("needs feature level %d: upgrade and start all its nodes", feature.Slots))
 	case t.State.Level() < feature.Gate && m.Gate.Closed():
 		t.answer(from, m, move.Busy, fmt.Sprintf("needs feature level %d during a restore: upgrade and start all its nodes", feature.Gate))
 	case t.reclaim.doubts:

@@ -2,73 +2,103 @@ package rollback
 
 import (
 	"math"
+	"slices"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// Raise raises the feature level of the shard. It stops below [feature.Whole], which ends
-// rollbacks after a power cut, until the poll is complete.
-func (p *LevelPoll) Raise(now wire.Time, to wire.Level) (duties duty.List) {
-	if to >= feature.Whole && p.Shard.State.Level() < feature.Whole && !p.proceed(now) {
-		to = feature.Whole - 1
-	}
-	if to > p.Shard.State.Level() {
-		duties.Propose(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: to}))
-	}
-	return duties
-}
-
-// LevelRound is the round of a [twopc.RollbackInquiry] that asks for the feature level. Versions
-// that do not know this answer without a level.
+// LevelRound is the round of a [twopc.RollbackInquiry] that asks for the feature level. A shard
+// that has a rollback to do answers without a level.
 const LevelRound = math.MaxInt32
 
-// LevelPoll asks one shard after the other whether it has [feature.Disks] on disk, in one
-// term. Shards that were added after the founding have never run a version without that level.
+// LevelPoll guards the raise of old data to [feature.Whole], in one term. From that level on, a
+// shard does not roll back after a power cut. So it first asks the other shards of the bootstrap
+// whether they have [feature.Disks] on disk, and with it all their earlier votes. Shards that were
+// added later have never run a version without that level.
+//
+// The poll needs no answer from a shard that has lost its data, because no vote is left there. Like
+// the [Search], it goes on without a shard that stays silent.
 type LevelPoll struct {
-	Shard    *duty.Shard
-	Replicas func(wire.GroupID) int
+	Shard *duty.Shard
 
-	Next    wire.GroupID   // the shards before it have the level
-	request *route.Request // to Next, or nil
+	patience wire.Duration
+	awaited  []polled
 }
 
-func (p *LevelPoll) advance() {
-	if p.request != nil {
-		p.Shard.Others.Stop(p.request)
+// polled is a shard that has not reported the level yet.
+type polled struct {
+	group   wire.GroupID
+	request *route.Request
+	heard   wire.Time // when its leader has last answered, or the poll has begun
+}
+
+// Begin asks the other shards. A shard that has no part in a transaction over several shards asks
+// nobody, because it has nothing to roll back. That is true of every new shard.
+func (p *LevelPoll) Begin(now wire.Time, replicas func(wire.GroupID) int) {
+	state := p.Shard.State
+	if state.Level() >= feature.Whole || !state.SharesTransactions() {
+		return
 	}
-	p.Next, p.request = p.Next+1, nil
-}
-
-// proceed continues the poll, and reports whether it is complete.
-func (p *LevelPoll) proceed(now wire.Time) bool {
-	for ; p.Next < wire.GroupID(p.Shard.State.Shards()); p.advance() {
-		if p.Next == p.Shard.State.Group() || p.Replicas(p.Next) == 0 {
-			continue
+	p.patience = patienceFor(state.Memory(), int64(state.Shards()))
+	for g := range wire.GroupID(state.Shards()) {
+		if g != state.Group() && replicas(g) > 0 {
+			question := twopc.RollbackInquiry{Of: g, Generation: state.Generation(), Round: LevelRound}
+			request := p.Shard.Others.Ask(now, g, wire.KindRollbackInquiry, twopc.RollbackInquiryBody.Append(nil, &question))
+			p.awaited = append(p.awaited, polled{g, request, now})
 		}
-		if p.request == nil {
-			question := twopc.RollbackInquiry{Of: p.Next, Generation: p.Shard.State.Generation(), Round: LevelRound}
-			p.request = p.Shard.Others.Ask(now, p.Next, wire.KindRollbackInquiry, twopc.RollbackInquiryBody.Append(nil, &question))
-		}
-		return false
 	}
-	return true
 }
 
-// Answered takes an answer to the poll, and reports whether the poll has advanced.
-func (p *LevelPoll) Answered(now wire.Time, from route.Target, m *twopc.RollbackReply) bool {
+// Limit returns the highest level that the shard may take now, up to a wanted one. While it waits
+// for others, that includes [feature.Disks], because they may wait for it in turn.
+func (p *LevelPoll) Limit(wanted wire.Level) wire.Level {
+	if len(p.awaited) > 0 {
+		return min(wanted, feature.Whole-1)
+	}
+	return wanted
+}
+
+// Awaited returns the shards for which the poll waits.
+func (p *LevelPoll) Awaited() (groups []wire.GroupID) {
+	for _, o := range p.awaited {
+		groups = append(groups, o.group)
+	}
+	return groups
+}
+
+// Tick repeats the questions, and gives up the shards that have been silent for too long.
+func (p *LevelPoll) Tick(now wire.Time) {
+	p.Shard.Others.Tick(now)
+	for i := len(p.awaited) - 1; i >= 0; i-- {
+		if now.Sub(p.awaited[i].heard) >= p.patience {
+			p.finish(i)
+		}
+	}
+}
+
+// Answered takes an answer to the poll.
+func (p *LevelPoll) Answered(now wire.Time, from route.Target, m *twopc.RollbackReply) {
+	i := slices.IndexFunc(p.awaited, func(o polled) bool { return o.group == from.Group })
 	switch {
-	case p.request == nil || from.Group != p.Next: // a late answer
+	case i < 0: // a late answer
+	case m.Reason == txn.ReasonDataLoss:
+		p.finish(i)
 	case m.Reason != 0:
-		p.Shard.Others.Repeat(now, p.request, from, m.Reason, m.View)
+		p.Shard.Others.Repeat(now, p.awaited[i].request, from, m.Reason, m.View)
 	case m.Level < feature.Disks:
-		p.Shard.Others.BackOff(now, p.request)
+		p.awaited[i].heard = now
+		p.Shard.Others.BackOff(now, p.awaited[i].request)
 	default:
-		p.advance()
-		return true
+		p.finish(i)
 	}
-	return false
+}
+
+func (p *LevelPoll) finish(i int) {
+	p.Shard.Others.Stop(p.awaited[i].request)
+	p.awaited = slices.Delete(p.awaited, i, i+1)
 }

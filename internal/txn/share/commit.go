@@ -219,7 +219,7 @@ func (c *Coordinator) sendMerged(now wire.Time, b *batch) {
 	m, first := &c.merger, b.members[0].call
 	single := len(b.members) == 1 && len(first.failed) == 0
 	adds := slices.ContainsFunc(b.members, func(m member) bool { return m.call.work.Additions() > 0 })
-	if adds && !c.MayMergeSums(now, &first.work) { // a participant has a lower level
+	if adds && !c.MayMergeSums(now, &first.work) {
 		single = true
 	}
 	if single || !c.hasRoomFor(now, first) || !c.MayMerge(now, b.groups, &first.work) {
@@ -279,7 +279,7 @@ func (c *Coordinator) endCommits(b *batch, done *coordinator.Completion) {
 			done.Sums = b.sumsOf(part, sums)
 			c.complete(k, done)
 		case coordinator.ResultConflict, coordinator.ResultRejected, coordinator.ResultFailed, coordinator.ResultOverloaded,
-			coordinator.ResultUnsupported, coordinator.ResultNoExpiry, coordinator.ResultCancelled:
+			coordinator.ResultCancelled:
 			c.retry(k, done)
 		case coordinator.ResultMoved: // its caller repeats it
 			c.complete(k, done)

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -35,17 +34,6 @@ func transactionsCanBeKeptApart() {
 	p.settle()
 	p.expect(coordinator.ResultCommitted, tokens...)
 	p.expectSent(2, wire.KindSubmit)
-}
-
-// Below the feature level, a watch would show merged transactions as one.
-func olderShardsGetNoParts() {
-	c := newCluster(feature.Parts - 1)
-	p := c.newClient()
-	tokens := []uint64{p.put("a", c.key(0, "a")), p.put("b", c.key(0, "b"))}
-	p.settle()
-	p.expect(coordinator.ResultCommitted, tokens...)
-	p.expectSent(2, wire.KindSubmit)
-	expect(p.Shared().Resent == 0, "it was tried to merge them")
 }
 
 // Of two transactions that have read the same version of a key, one must fail.
@@ -307,7 +295,7 @@ func someTransactionsGoAlone() {
 // The log entry of a merged transaction fits into a datagram.
 func requestsFitIntoDatagrams() {
 	for _, size := range []int{0, 100, 300} {
-		c, user := newCluster(feature.Newest), rights.Record{ID: billing.ID, Name: "a", Rights: rights.All}
+		c, user := newCluster(), rights.Record{ID: billing.ID, Name: "a", Rights: rights.All}
 		c.setUser(user, 0, 1, 2)
 		p := c.newClient(asUser(user)) // its requests are longer
 		var works []txn.Work

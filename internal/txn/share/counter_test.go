@@ -3,7 +3,6 @@ package share
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -47,13 +46,6 @@ func additionsPassTogether() {
 	p.expectSent(3, wire.KindPrepare)
 	got := fmt.Sprint(p.done[a].Sums, p.done[b].Sums, p.done[d].Sums, c.value(c.key(1, "n")))
 	expect(got == "[1 10] [10 2] [3 20]3", "the sums are %s", got)
-}
-
-func additionsWaitForTheirLevel() {
-	p := newCluster(feature.Sums - 1).newClient()
-	a, b := p.order(0, "a"), p.order(0, "b")
-	p.settle()
-	expect(p.done[a].Blocked && p.done[b].Blocked, "they are not sent back")
 }
 
 func clashingAdditionsStayApart() {

@@ -50,11 +50,11 @@ type testShard struct {
 	edit func(*txn.ReadReply)
 }
 
-func newCluster(level wire.Level) *cluster {
+func newCluster() *cluster {
 	c := &cluster{now: wire.Time(wire.Second), keys: topology.NewMap(testShards)}
 	for g := range wire.GroupID(testShards) {
 		state := participant.New(participant.Config{Group: g, Map: c.keys})
-		state.Apply(1, 1, [][]byte{participant.Encode(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: level}))}, nil)
+		state.Apply(1, 1, [][]byte{participant.Encode(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: feature.Newest}))}, nil)
 		s := &testShard{Leader: leader.New(&state.Reader, leader.Config{Replicas: func(wire.GroupID) int { return 1 }}), state: state}
 		s.Lead(c.now, 0)
 		c.shards = append(c.shards, s)
@@ -166,7 +166,7 @@ func (c *cluster) newClient(change ...func(*Config)) *client {
 
 // start returns a cluster of the newest level with one client.
 func start(change ...func(*Config)) (*cluster, *client) {
-	c := newCluster(feature.Newest)
+	c := newCluster()
 	return c, c.newClient(change...)
 }
 

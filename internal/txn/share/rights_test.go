@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc/coordinator"
@@ -35,7 +34,7 @@ func (c *cluster) revoke(r rights.Record, groups ...wire.GroupID) {
 
 // startLimited is start for a client of billing.
 func startLimited() (*cluster, *client) {
-	c := newCluster(feature.Newest)
+	c := newCluster()
 	c.setUser(billing, 0, 1, 2)
 	return c, c.newClient(asUser(billing))
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // MaxSpans and maxBytes bound each list of a request for a turn. A transaction with more keys also
-// takes some of the keys between its own. FewSpans is the bound below feature.Turns.
+// takes some of the keys between its own. FewSpans is the least bound.
 const (
 	MaxSpans = 1 << 14
 	maxBytes = 1 << 20

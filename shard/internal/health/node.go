@@ -100,6 +100,7 @@ type Replica struct {
 	Presence     paxos.Presence
 	Rejected     [wire.MaxReplicas]replica.Rejected
 	Rollback     leader.RollbackState
+	Raise        leader.RaiseState
 	Clock        Clock
 	Journal      admin.JournalStatus
 	Differs      bool // its data differs from that of a majority, and it takes no part
@@ -126,7 +127,6 @@ type Replica struct {
 type Clock struct {
 	Time  txn.Timestamp
 	Ahead wire.Duration
-	Level wire.Level // the feature level of the applied state
 }
 
 // CatchesUp reports whether the replica is behind its leader, or has had none for some time because

@@ -84,7 +84,7 @@ func (s *diagnosis) ofShard() admin.Problem {
 	quorum := wire.Majority(len(s.Members))
 	answer := len(s.Members) - len(missing)
 	switch status := s.Status; {
-	case s.CatchesUp() && s.Presence.Stalled == 0 && len(s.Rollback.Awaited) == 0:
+	case s.CatchesUp() && s.Presence.Stalled == 0 && len(s.Rollback.Awaited) == 0 && !s.Raise.Raising:
 		return s.recovering()
 	case s.cutOff():
 		return p // see ofFitness
@@ -125,6 +125,8 @@ func (s *diagnosis) ofShard() admin.Problem {
 			"the disks of the shard's nodes, and probe the network between them with `anode doctor`")
 		p.Since, p.Resolved = s.at(s.Presence.Stalled), "the shard commits again"
 		return p
+	case s.Raise.Raising:
+		return s.raising()
 	case s.Presence.Led, s.changing() && s.ledLately():
 		return admin.Problem{}
 	case s.ledLately():
@@ -221,15 +223,30 @@ func (s *diagnosis) ofMemory() admin.Problem {
 	return p
 }
 
+// raising returns the problem of a leader whose shard is below the oldest level at which it serves.
+func (s *diagnosis) raising() admin.Problem {
+	advice := "most of its members must run this version: upgrade their nodes"
+	if len(s.Raise.Awaited) > 0 {
+		var awaited []string
+		for _, g := range s.Raise.Awaited {
+			awaited = append(awaited, g.String())
+		}
+		advice = fmt.Sprintf("it waits for %s; upgrade and start their nodes. After two minutes, or more with much data, it goes on without "+
+			"shards that do not answer", strings.Join(awaited, ", "))
+	}
+	p := s.problem(admin.CauseFeatureLevel, admin.Failure, "the shard raises its feature level to %d, and does not serve yet: %s", feature.Oldest, advice)
+	if p.Since = s.at(s.Raise.Began); s.now.Sub(p.Since) < electionTime {
+		p.Severity = admin.Passing
+	}
+	return p
+}
+
 // ofClock returns the problem that the clock of the replica's shard is ahead.
 func (s *diagnosis) ofClock() admin.Problem {
 	if s.Clock.Ahead <= reportedAhead {
 		return admin.Problem{}
 	}
-	effects := "reads of the past (--stale) are refused, and commit times and stamps are no times of day"
-	if s.Clock.Level < feature.Disks {
-		effects = fmt.Sprintf("no time to live begins to count (feature level %d mends that), %s", feature.Disks, effects)
-	}
+	const effects = "reads of the past (--stale) are refused, and commit times and stamps are no times of day"
 	until := time.Unix(0, int64(s.Clock.Time)).UTC().Truncate(time.Second).Add(time.Second)
 	p := s.problem(admin.CauseClockAhead, admin.Warning, "the shard's clock is ahead of the clocks of its nodes until %s, because most clocks of this or "+
 		"another shard were ahead, or these are behind: until then %s; check the clocks of all nodes", until.Format(time.RFC3339), effects)

@@ -3,9 +3,7 @@ package coordinator
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn"
 )
 
 // Some transactions have to wait for a shard that is down: a Submit, a commit that the shard has
@@ -13,9 +11,9 @@ import (
 // client soon reaches its limits at all other shards. So it is set aside: it goes on, but the mark
 // passes it. No participant may forget it because of that:
 //
-//   - One that has answered from its disks, at [feature.Whole], learns from each later
-//     request that the mark says nothing about it. It keeps a commit until the other participants
-//     have it, as for a client that has died. It keeps an abort until the client has finished.
+//   - One that has answered from its disks learns from each later request that the mark says
+//     nothing about it. It keeps a commit until the other participants have it, as for a client
+//     that has died. It keeps an abort until the client has finished.
 //   - Any other one is blocked: it gets no new transaction, and so does not learn of the mark.
 
 // asideAt has the unfinished transactions of one group that are set aside.
@@ -101,9 +99,9 @@ func (t *transaction) blockedBy() (Cause, bool) {
 	return Cause{}, false
 }
 
-// noteLevel takes a final answer. If it is about several shards, no power cut takes its level.
-func (p *participant) noteLevel(r *txn.TxnReply) {
-	if p.keeps || r.Level < feature.Whole || len(p.transaction.participants) == 1 {
+// noteFinal takes a final answer. If it is about several shards, it has come from the disks.
+func (p *participant) noteFinal() {
+	if p.keeps || len(p.transaction.participants) == 1 {
 		return
 	}
 	if p.keeps = true; p.transaction.aside {

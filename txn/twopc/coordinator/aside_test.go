@@ -4,11 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/leader"
 	replicated "github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -22,13 +20,11 @@ func TestWritesPassAShardThatIsDown(t *testing.T) {
 }
 
 func playOutages(t *testing.T) string {
-	for _, level := range []wire.Level{feature.Whole, feature.Whole - 1} {
-		for _, stuck := range [][]int{{2}, {0, 2}} {
-			for _, later := range [][]int{{0}, {0, 1}} {
-				for packets := range 2 * len(stuck) {
-					if wrong := playOutage(t, level, stuck, later, packets); wrong != "" {
-						return fmt.Sprintf("level %d, shards %v cut after %d packets, then %v: %s", level, stuck, packets, later, wrong)
-					}
+	for _, stuck := range [][]int{{2}, {0, 2}} {
+		for _, later := range [][]int{{0}, {0, 1}} {
+			for packets := range 2 * len(stuck) {
+				if wrong := playOutage(t, stuck, later, packets); wrong != "" {
+					return fmt.Sprintf("shards %v cut after %d packets, then %v: %s", stuck, packets, later, wrong)
 				}
 			}
 		}
@@ -38,11 +34,12 @@ func playOutages(t *testing.T) string {
 
 // returnAlone lets a transaction reach neither of its shards. Only the second one returns.
 func returnAlone(t *testing.T) string {
-	o := newOutage(t, feature.Whole)
+	o := newOutage(t)
 	o.loses = func(*packet) bool { return true }
 	o.write("stuck", 0, 1)
 	o.pass(times.StuckAfter)
 	o.loses = func(p *packet) bool { return p.target.Group == 0 }
+	o.pass(times.StuckAfter) // the client repeats its withdrawal
 	failed := 0
 	for range 3 * outageLimit {
 		if o.write("later", 1).Result != ResultCommitted {
@@ -90,7 +87,7 @@ func (o outage) goOn() string {
 // keepWriting fills the client with cancelled transactions.
 func keepWriting(t *testing.T) string {
 	for _, shards := range [][]int{{2}, {0, 2}} {
-		o := newOutage(t, feature.Whole)
+		o := newOutage(t)
 		o.loses, o.client.c.cfg.MaxOpen = lastShardDown, outageLimit
 		for i := range 2 * outageLimit {
 			o.write(fmt.Sprint("stuck", i), shards...)
@@ -98,7 +95,8 @@ func keepWriting(t *testing.T) string {
 		if wrong := o.goOn(); wrong != "" {
 			return wrong
 		}
-		if done := o.write("refused", shards...); done.Result != ResultOverloaded {
+		// One that is withdrawn at the other shard is finished, and takes no place.
+		if done := o.write("refused", shards...); done.Result != ResultOverloaded && len(shards) == 1 {
 			return fmt.Sprintf("a further write to the shard that is down: %v", done.Result)
 		}
 	}
@@ -107,7 +105,7 @@ func keepWriting(t *testing.T) string {
 
 // exceedSpan sets a transaction aside at each shard in turn.
 func exceedSpan(t *testing.T) string {
-	o := newOutage(t, feature.Whole)
+	o := newOutage(t)
 	c := o.client.c
 	o.loses, c.cfg.MaxOpen, c.cfg.MaxSpan = func(*packet) bool { return true }, 1, 1
 	for shard := range 3 {
@@ -122,7 +120,7 @@ func exceedSpan(t *testing.T) string {
 
 // returnWithLoss lets a shard return without its data, so that only the other one has the outcome.
 func returnWithLoss(t *testing.T) string {
-	o := newOutage(t, feature.Whole)
+	o := newOutage(t)
 	o.loses = lastShardDown
 	id := o.write("stuck", 0, 2).ID
 	if wrong := o.goOn(); wrong != "" {
@@ -145,7 +143,7 @@ func returnWithLoss(t *testing.T) string {
 
 // repeatVote lets a vote arrive only as the report that a read waits.
 func repeatVote(t *testing.T) string {
-	o := newOutage(t, feature.Whole)
+	o := newOutage(t)
 	o.loses = lastShardDown
 	o.write("oldest", 0, 2) // it gets the reminders, whose answers are votes
 	o.loses = func(p *packet) bool {
@@ -204,20 +202,17 @@ func (o outage) write(name string, shards ...int) Completion {
 	return o.call(func(token uint64) { o.client.c.Commit(o.now, token, putWork(o.keysAt(name, shards)...)) })
 }
 
-func newOutage(t *testing.T, level wire.Level) outage {
+func newOutage(t *testing.T) outage {
 	b := newBank(t, 0, 0, 0)
 	b.open(600*wire.Second, 1)
 	o, c := outage{b, b.clients[0]}, b.clients[0].c
 	o.client.left, c.cfg.MaxRecords = 0, outageLimit
-	for _, s := range b.shards {
-		s.apply(0, [][]byte{replicated.Encode(wire.KindLevel, enc(&twopc.Level{To: level}))})
-	}
 	o.write("sessions", 0, 1, 2)
 	return o
 }
 
-func playOutage(t *testing.T, level wire.Level, stuck, later []int, packets int) string {
-	o := newOutage(t, level)
+func playOutage(t *testing.T, stuck, later []int, packets int) string {
+	o := newOutage(t)
 	b, c := o.bank, o.client.c
 	b.loses = func(p *packet) bool {
 		if p.target.Group != 2 && p.asker != shardAddr(Target{Group: 2}) {
@@ -229,7 +224,7 @@ func playOutage(t *testing.T, level wire.Level, stuck, later []int, packets int)
 	first := o.write("stuck", stuck...)
 	o.pass(times.StuckAfter + wire.Second)
 	for i := range 3 * outageLimit {
-		if done := o.write("later", later...); done.Result != ResultCommitted && (level >= feature.Whole || len(stuck) == 1) {
+		if done := o.write("later", later...); done.Result != ResultCommitted {
 			return fmt.Sprintf("write %d: %v, %v", i, done.Result, done.Cause)
 		}
 	}

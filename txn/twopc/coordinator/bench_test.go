@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
@@ -28,6 +29,7 @@ func newBenchCluster() *benchCluster {
 		b.shards[g] = newTestShard(wire.GroupID(g), cfg.Map, leader.Config{})
 		b.shards[g].Lead(0, 0)
 		b.followers[g] = replicated.New(replicated.Config{Group: wire.GroupID(g), Map: cfg.Map})
+		b.followers[g].Apply(1, 0, [][]byte{raiseTo(feature.Newest)}, nil)
 	}
 	return b
 }

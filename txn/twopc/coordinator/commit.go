@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -151,36 +150,9 @@ func (c *Coordinator) proceed(now wire.Time, t *transaction) {
 			g.waiting = append(g.waiting, t)
 		}
 	}
-	switch old := t.withoutExpiry(); {
-	case t.waitingFor != nil:
-	case old != nil:
-		c.abandon(t, ResultNoExpiry, Cause{Group: old.id})
-	case t.unsupported():
-		c.abandon(t, ResultUnsupported, Cause{})
-	default:
+	if t.waitingFor == nil {
 		c.launch(now, t)
 	}
-}
-
-// unsupported reports whether a transaction has operations for a shard that does not evaluate them,
-// or is merged for a shard that would not keep its parts.
-func (t *transaction) unsupported() bool {
-	return slices.ContainsFunc(t.participants, func(p participant) bool {
-		if t.merged && p.group.level < feature.Parts {
-			return true
-		}
-		return p.work.MissingLevel(p.group.level) != 0
-	})
-}
-
-// withoutExpiry returns a group that is too old for an expiry or a reserved key of t, or nil.
-func (t *transaction) withoutExpiry() *group {
-	for i := range t.participants {
-		if p := &t.participants[i]; p.group.level < feature.Expiry && (p.work.HasExpiry() || p.work.HasReservedKeys()) {
-			return p.group
-		}
-	}
-	return nil
 }
 
 // launch gives a transaction its sequence number and sends it.
@@ -206,7 +178,7 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	early := t.last == nil && c.wantsEarly(t)
 	requests := c.encode(t, early)
 	for i, req := range requests {
-		if len(req.Body) > c.cfg.maxBody(t.participants[i].group) {
+		if len(req.Body) > c.cfg.MaxBody {
 			t.seq = 0 // it was not sent, and its number is not used again
 			c.abandon(t, ResultRejected, c.tooLarge(t.participants[i].group.id, len(req.Body)))
 			return
@@ -255,7 +227,7 @@ func (t *transaction) tooFarAhead(c *Coordinator) bool {
 }
 
 func (c *Coordinator) tooLarge(g wire.GroupID, size int) Cause {
-	return Cause{Group: g, Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("a request of %d bytes, limit %d", size, c.cfg.maxBody(c.group(g)))}
+	return Cause{Group: g, Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("a request of %d bytes, limit %d", size, c.cfg.MaxBody)}
 }
 
 // encode returns the requests for the participants: a Submit for one, a Prepare for each of

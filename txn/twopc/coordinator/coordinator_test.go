@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
@@ -18,7 +19,7 @@ func single(t *testing.T, change func(*Config)) *Coordinator {
 	change(&cfg)
 	c := New(cfg)
 	c.Commit(0, 1<<60, putWork("open"))
-	c.Step(0, Target{}, wire.KindSessionReply, enc(&txn.SessionReply{Client: 0xc, First: 1, Session: 1}))
+	c.Step(0, Target{}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: 1, Session: 1}))
 	c.Step(0, Target{}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 2}, Status: txn.StatusCommitted}))
 	wantDone(t, c, 1<<60, ResultCommitted)
 	return c
@@ -93,7 +94,7 @@ func TestNumbersDoNotRunAwayFromTheMark(t *testing.T) {
 }
 
 func TestWhatDoesNotFitIsNotSent(t *testing.T) {
-	c := single(t, func(*Config) {})
+	c := single(t, func(cfg *Config) { cfg.MaxBody = txn.BasicCommandBytes })
 	work := txn.Work{Writes: make([]txn.Write, txn.BasicCommandBytes/txn.BasicValueBytes+1)}
 	for i := range work.Writes {
 		work.Writes[i] = txn.Write{Key: fmt.Append(nil, "k", i), Value: make([]byte, txn.BasicValueBytes)}
@@ -149,7 +150,7 @@ func TestTheSameSeedSaysTheSame(t *testing.T) {
 		}
 		for g := range wire.GroupID(4) {
 			for first := range uint64(5) {
-				c.Step(60, Target{Group: g}, wire.KindSessionReply, enc(&txn.SessionReply{Client: 0xc, First: first, Session: 9}))
+				c.Step(60, Target{Group: g}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: first, Session: 9}))
 			}
 		}
 		for range 400 {
@@ -171,7 +172,7 @@ func FuzzCoordinatorStep(f *testing.F) {
 	f.Add(uint8(wire.KindRefusal), uint32(0), enc(&txn.Refusal{Kind: wire.KindSubmit, ID: txn.ID{Client: 0xc, Seq: 3}, Reason: txn.ReasonTooLarge}))
 	f.Add(uint8(wire.KindRefusal), uint32(0), enc(&txn.Refusal{Kind: wire.KindRead, Nonce: 0xc + 1, Reason: 99, View: 1 << 63}))
 	f.Add(uint8(wire.KindReadReply), uint32(0), enc(&txn.ReadReply{Nonce: 0xc + 1, Values: []txn.Value{{}}}))
-	f.Add(uint8(wire.KindSessionReply), uint32(5), enc(&txn.SessionReply{Client: 0xc, First: 1, Session: 1}))
+	f.Add(uint8(wire.KindSessionReply), uint32(5), enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: 1, Session: 1}))
 	f.Add(uint8(0), uint32(0), []byte(nil))
 	f.Fuzz(func(t *testing.T, kind uint8, from uint32, body []byte) {
 		c := single(&testing.T{}, func(*Config) {})

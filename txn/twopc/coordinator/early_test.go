@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
@@ -26,7 +27,7 @@ func early(t *testing.T) (c *Coordinator, keys []string) {
 	}
 	c.Commit(0, 1<<60, putWork(keys...))
 	for g := range wire.GroupID(2) {
-		c.Step(0, Target{Group: g}, wire.KindSessionReply, enc(&txn.SessionReply{Client: 0xc, First: 1 + uint64(g), Session: 1}))
+		c.Step(0, Target{Group: g}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: 1 + uint64(g), Session: 1}))
 	}
 	for _, status := range []txn.Status{txn.StatusYes, txn.StatusCommitted} {
 		answerAll(c, 3, status)

@@ -3,9 +3,11 @@ package coordinator
 import (
 	"net/netip"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
+	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/leader"
 	replicated "github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -17,8 +19,18 @@ type testShard struct {
 }
 
 func newTestShard(group wire.GroupID, keys topology.Map, cfg leader.Config) *testShard {
+	s := newEmptyShard(group, keys, cfg)
+	s.state.Apply(1, 0, [][]byte{raiseTo(feature.Newest)}, nil)
+	return s
+}
+
+func newEmptyShard(group wire.GroupID, keys topology.Map, cfg leader.Config) *testShard {
 	state := replicated.New(replicated.Config{Group: group, Map: keys})
 	return &testShard{leader.New(&state.Reader, cfg), state}
+}
+
+func raiseTo(level wire.Level) []byte {
+	return replicated.Encode(wire.KindLevel, enc(&twopc.Level{To: level}))
 }
 
 func (s *testShard) apply(time txn.Timestamp, commands [][]byte) {

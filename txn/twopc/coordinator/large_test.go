@@ -11,7 +11,6 @@ import (
 func TestSmallPreparesFollowLargeOnes(t *testing.T) {
 	for want, event := range map[wire.Kind]func(*Coordinator){
 		wire.KindPrepare: func(c *Coordinator) { voteOf(c, 1, false) },
-		wire.KindResolve: func(c *Coordinator) { c.Cancel(0, 1); voteOf(c, 1, false) },
 		wire.KindAbort: func(c *Coordinator) {
 			c.Step(0, Target{Group: 1}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: txn.StatusNo}))
 		},

@@ -3,7 +3,6 @@ package coordinator
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
@@ -25,7 +24,7 @@ func (c *Coordinator) LastShard(work *txn.Work) (wire.GroupID, bool) {
 	if last < 0 || len(parts) == 1 || parts[last].Group == nobody {
 		return 0, false
 	}
-	return parts[last].Group, c.Level(parts[last].Group) >= feature.HotKeys
+	return parts[last].Group, true
 }
 
 // chooseLast decides whether a participant of a new transaction votes last. In a pipelined turn it
@@ -50,7 +49,7 @@ func (t *transaction) chooseLast(c *Coordinator) {
 		return
 	}
 	last := c.hot.onlyWriter(len(t.participants), func(i int) *txn.Work { return &t.participants[i].work })
-	if last >= 0 && t.participants[last].group.level >= feature.HotKeys {
+	if last >= 0 {
 		t.last = &t.participants[last]
 	}
 }

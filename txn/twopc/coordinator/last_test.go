@@ -28,7 +28,7 @@ func newHotClient() *hotClient {
 	}
 	c.Commit(0, 1, putWork(c.keys...))
 	for g := range wire.GroupID(3) {
-		c.Step(0, Target{Group: g}, wire.KindSessionReply, enc(&txn.SessionReply{Client: 0xc, First: 1 + uint64(g), Session: 1}))
+		c.Step(0, Target{Group: g}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: 1 + uint64(g), Session: 1}))
 	}
 	c.hear(txn.TxnReply{Status: txn.StatusYes}, 0, 1)
 	c.hear(txn.TxnReply{Status: txn.StatusYes, Hot: []byte(c.keys[2])}, 2)
@@ -39,7 +39,7 @@ func newHotClient() *hotClient {
 
 // hear takes answers about the latest transaction.
 func (c *hotClient) hear(r txn.TxnReply, from ...wire.GroupID) {
-	r.ID, r.Level, r.Early = txn.ID{Client: 0xc, Seq: c.nextSeq - 1}, feature.HotKeys, true
+	r.ID, r.Level, r.Early = txn.ID{Client: 0xc, Seq: c.nextSeq - 1}, feature.Newest, true
 	for _, g := range from {
 		c.Step(0, Target{Group: g}, wire.KindTxnReply, enc(&r))
 	}
@@ -120,12 +120,14 @@ var lastScenarios = []lastScenario{
 		c.Commit(0, 2, work)
 		c.does("Prepare 2")
 	}},
-	{"a cancelled transaction first asks the last shard to refuse it", "cancel-asks-in-order", func(c *hotClient) {
+	{"after the last Prepare, a cancelled transaction asks only that shard to refuse it", "", func(c *hotClient) {
 		c.begins()
+		c.hear(txn.TxnReply{Status: txn.StatusYes, Time: 9}, 0, 1)
+		c.Ready()
 		c.Cancel(0, 2)
 		c.does("unknown, Resolve 2")
 	}},
-	{"so does a stuck one, and the mark then passes it", "stuck-last-blocks-mark", func(c *hotClient) {
+	{"so does a stuck one before it, and the mark then passes it", "stuck-last-blocks-mark returned-shard-unasked", func(c *hotClient) {
 		c.cfg.MaxRecords = 1
 		c.begins()
 		c.MakeRoom(wire.Time(times.LateAfter), ClassWrite, []wire.GroupID{2})

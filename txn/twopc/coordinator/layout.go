@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
@@ -157,7 +156,7 @@ func (c *Coordinator) refusedVersion(now wire.Time, g wire.GroupID, version wire
 // refusedByLog reports whether a no is about the version. Every other one names a key, or the start
 // of a range. It comes if the slots have changed after the leader had admitted the transaction.
 func (c *Coordinator) refusedByLog(p *participant, r *txn.TxnReply) bool {
-	return r.Status == txn.StatusNo && len(r.Key) == 0 && r.Failure == 0 && !p.scansFromStart && c.moves.followed && r.Level >= feature.Slots
+	return r.Status == txn.StatusNo && len(r.Key) == 0 && r.Failure == 0 && !p.scansFromStart && c.moves.followed
 }
 
 // completeOrSuspend completes an operation that a shard may have rejected because of its version.

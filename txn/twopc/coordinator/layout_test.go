@@ -51,7 +51,7 @@ func (m *mover) refuse(g wire.GroupID, kind wire.Kind, id txn.ID) {
 }
 
 func (m *mover) answer(g wire.GroupID, id txn.ID, status txn.Status) {
-	m.Step(m.now, Target{Group: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: status, Level: feature.Slots}))
+	m.Step(m.now, Target{Group: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: status, Level: feature.Newest}))
 }
 
 // expect makes a turn. "Read2@9" is a read for shard 2 that names version 9, "ask" a question for
@@ -151,7 +151,7 @@ var moveScenarios = []struct {
 		m.Commit(0, 1, putWork(m.leaves))
 		m.learn(released, taken)
 		m.answer(1, m.last(), txn.StatusExpired)
-		m.Step(0, Target{Group: 1}, wire.KindSessionReply, enc(&txn.SessionReply{Client: 0xc, First: m.last().Seq, Session: 20}))
+		m.Step(0, Target{Group: 1}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: m.last().Seq, Session: 20}))
 		m.expect("Submit1 OpenSession1 Submit1")
 	}},
 	{"a read leaves a former owner that is silent", "read-stays-at-source", func(m *mover) {

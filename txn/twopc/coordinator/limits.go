@@ -3,7 +3,6 @@ package coordinator
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -168,14 +167,6 @@ func (q *txnQueue) stuck(now wire.Time, after wire.Duration) bool {
 		}
 	}
 	return now.Sub(t.begun) >= after
-}
-
-// maxBody bounds a request to a group. Nodes of older versions cannot receive the largest ones.
-func (cfg *Config) maxBody(g *group) int {
-	if g.level < feature.Large {
-		return min(cfg.MaxBody, txn.BasicCommandBytes-1)
-	}
-	return cfg.MaxBody
 }
 
 // Congestion calls the same method of [route.Sender].

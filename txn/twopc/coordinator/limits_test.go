@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
@@ -35,7 +36,7 @@ func TestNoShardIsAskedToRememberTooMuch(t *testing.T) {
 					if err := txn.OpenSessionBody.Decode(m.Body, &o); err != nil {
 						t.Fatal(err)
 					}
-					c.Step(0, m.To, wire.KindSessionReply, enc(&txn.SessionReply{Client: o.Client, First: o.First, Session: 1}))
+					c.Step(0, m.To, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: o.Client, First: o.First, Session: 1}))
 				case wire.KindSubmit:
 					var s txn.Submit
 					if err := txn.SubmitBody.Decode(m.Body, &s); err != nil {

@@ -6,35 +6,29 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
-
-// CanMerge reports whether a group, by its last answer, takes merged transactions.
-func (c *Coordinator) CanMerge(g wire.GroupID) bool { return c.Level(g) >= feature.Parts }
 
 // CommitMerged commits the transactions of several callers as one, see [txn.Parts]. The index in
 // works is the number of the part. There must be a write, no range, no empty key, and no key that
 // two parts have in common. It does not keep the list works.
 //
-// The result is [ResultUnsupported] if a participant takes no merged transactions. A
-// [ResultConflict] without a key is the fault of no part. [ResultMoved] comes without a wait, and
+// A [ResultConflict] without a key is the fault of no part. [ResultMoved] comes without a wait, and
 // [Coordinator.MayMerge] then keeps the parts apart.
 func (c *Coordinator) CommitMerged(now wire.Time, token uint64, works []txn.Work) {
 	c.CommitMergedInTurn(now, token, works, 0)
 }
 
 // MayMergeSums reports whether work can be sent at once, merged with others that add to the same
-// keys. It must have several participants: only a Prepare names the generation whose feature level
-// is known.
+// keys. It must have several participants.
 func (c *Coordinator) MayMergeSums(now wire.Time, work *txn.Work) bool {
 	parts := c.split(work)
 	return len(parts) > 1 && !slices.ContainsFunc(parts, func(p Part) bool {
 		if _, down := c.Down(now, ClassWrite, p.Group); down {
 			return true
 		}
-		return c.unusable(p.Group) || c.Level(p.Group) < feature.Sums || !c.group(p.Group).ready(now, c.cfg.SessionIdle, false)
+		return c.unusable(p.Group) || !c.group(p.Group).ready(now, c.cfg.SessionIdle, false)
 	})
 }
 

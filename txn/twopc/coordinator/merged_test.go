@@ -5,29 +5,21 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// mergingAt returns a coordinator with sessions at two shards of some levels, and three keys of
+// merging returns a coordinator with sessions at two shards, and three keys of
 // each shard. Its next transaction has the number 4.
-func mergingAt(t *testing.T, levels ...wire.Level) (c *Coordinator, keys [2][]string) {
+func merging(t *testing.T) (c *Coordinator, keys [2][]string) {
 	c, _ = early(t)
 	c.cfg.LogOnly = func() bool { return true }
-	for g, level := range levels {
-		c.group(wire.GroupID(g)).level = level
-	}
 	for i := 0; len(keys[0]) < 3 || len(keys[1]) < 3; i++ {
 		key := fmt.Sprint("k", i)
 		keys[c.owner([]byte(key))] = append(keys[c.owner([]byte(key))], key)
 	}
 	return c, keys
-}
-
-func merging(t *testing.T) (*Coordinator, [2][]string) {
-	return mergingAt(t, feature.Parts, feature.Parts)
 }
 
 // numbered describes what a request does, and the parts of its writes.
@@ -68,16 +60,6 @@ func numbersWrongly(t *testing.T) string {
 	}
 	if fmt.Sprintf("%q", got) != fmt.Sprintf("%q", want) {
 		return fmt.Sprintf("sent %q, want %q", got, want)
-	}
-	return ""
-}
-
-// One shard would show the parts, and the other one the whole.
-func mergesForAnOldShard(t *testing.T) string {
-	c, k := mergingAt(t, feature.Parts, feature.Parts-1)
-	c.CommitMerged(0, 1, []txn.Work{putWork(k[0][0], k[1][0]), putWork(k[0][1], k[1][1])})
-	if r := c.Ready(); !c.CanMerge(0) || c.CanMerge(1) || len(r.Send) > 0 || len(r.Done) != 1 || r.Done[0].Result != ResultUnsupported {
-		return fmt.Sprintf("%+v", r)
 	}
 	return ""
 }
@@ -145,7 +127,6 @@ func runsAgainWithWhoLeft(t *testing.T) string {
 // mergedScenarios are named after their mutants.
 var mergedScenarios = map[string]func(*testing.T) string{
 	"parts-numbered-by-shard": numbersWrongly,
-	"merged-for-old-shard":    mergesForAnOldShard,
 	"left-caller-forgotten":   forgetsWhoLeft,
 	"merged-runs-again":       runsAgainWithWhoLeft,
 }

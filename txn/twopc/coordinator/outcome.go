@@ -178,7 +178,6 @@ func (c *Coordinator) setOutcome(t *transaction, done Completion) {
 	done.ID, done.Cause = c.id(t), t.cause
 	if t.stamped {
 		done.Watch = &Watched{Shards: t.generations()}
-		done.Capped = slices.ContainsFunc(t.participants, func(p participant) bool { return p.group.capped })
 	}
 	t.outcome = done
 	for i := range t.participants {

@@ -8,7 +8,7 @@ import (
 
 // A transaction that cannot be withdrawn is given up by a refusal: a participant that has not voted
 // logs that it never will. That needs this participant to serve. It is the only way for a Submit,
-// after a last Prepare, and at shards below feature level 17.
+// and after a last Prepare.
 
 // seekRefusal gives up a transaction whose caller has left.
 func (t *transaction) seekRefusal(now wire.Time, c *Coordinator) {
@@ -26,10 +26,6 @@ func (t *transaction) seekRefusal(now wire.Time, c *Coordinator) {
 // refusal aborts the transaction. If all turn out to have voted yes, it is committed.
 func (t *transaction) resolveNext(now wire.Time, c *Coordinator) {
 	if slices.ContainsFunc(t.participants, func(p participant) bool { return p.request != nil }) {
-		return
-	}
-	if t.last != nil && t.last.vote == voteNone { // one of the others may be down
-		c.askOutcome(now, t.last, wire.KindResolve)
 		return
 	}
 	for i := range t.participants {

@@ -9,15 +9,16 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// seemsSilent lets a transaction wait two seconds for its second vote. It complains if the shard
-// that has voted hears too little or too much meanwhile, or anything afterwards.
+// seemsSilent lets a transaction wait for its second vote until it is late. It complains if the
+// shard that has voted hears too little or too much meanwhile, or anything afterwards.
 func seemsSilent(t *testing.T) string {
 	c, keys := early(t)
 	c.Commit(0, 1, putWork(keys...))
 	c.Ready()
 	voteOf(c, 0, false)
 	var now, heard wire.Time
-	for now < wire.Time(2*wire.Second) {
+	c.group(1).lateness.strikes = 3 // or the transaction would be withdrawn at once
+	for now < wire.Time(times.LateAfter<<3/2) {
 		now, _ = c.NextDeadline()
 		if now.Sub(heard) > times.SignOfLife {
 			return fmt.Sprintf("silent for %d ms", now.Sub(heard)/wire.Millisecond)

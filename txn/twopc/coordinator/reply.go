@@ -100,8 +100,8 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		// if it has expired.
 		g.usedAt = max(g.usedAt, t.begun)
 		// A late reply may have a lower level. The level of another session means nothing, because
-		// a group that has lost its data begins at the first level again.
-		g.level, g.capped = max(g.level, r.Level), r.Capped
+		// a group that has lost its data begins at a lower level again.
+		g.level = max(g.level, r.Level)
 	}
 	if t.rank != 0 && c.operations[t.token].transaction == t && (r.Status == txn.StatusYes || r.Status == txn.StatusCommitted) {
 		c.turns.used(t.rank, g.id)
@@ -114,7 +114,7 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		c.onProvisional(now, p, r)
 		return
 	}
-	p.noteLevel(r)
+	p.noteFinal()
 	c.onStatus(now, p, r)
 }
 

@@ -44,9 +44,6 @@ const (
 	// ResultFailed means that an operation could not be executed, see Failure. The transaction is
 	// aborted.
 	ResultFailed
-	// ResultUnsupported means that a shard has a feature level without operations, or without
-	// merged transactions. Nothing was sent.
-	ResultUnsupported
 	// ResultUnknown means that the transaction may have committed or may still commit.
 	ResultUnknown
 	// ResultCancelled means that the caller cancelled before anything was sent that has an effect.
@@ -63,15 +60,12 @@ const (
 	// ResultForgotten is only for [Coordinator.Outcome]. The transaction has ended, and no shard
 	// knows any more whether it committed.
 	ResultForgotten
-	// ResultNoExpiry means that the last answer of Group had a feature level without expiry.
-	// Nothing was sent.
-	ResultNoExpiry
 	// ResultMoved means that the operation had no effect, because slots have moved. Retry it at
 	// once with [Coordinator.Layout]. The coordinator has done the waiting.
 	ResultMoved
 )
 
-var resultNames = [...]string{"", "values", "committed", "conflict", "failed", "unsupported", "unknown", "cancelled", "overloaded", "rejected", "mismatch", "forgotten", "no expiry", "moved"}
+var resultNames = [...]string{"", "values", "committed", "conflict", "failed", "unknown", "cancelled", "overloaded", "rejected", "mismatch", "forgotten", "moved"}
 
 func (r Result) String() string {
 	if int(r) < len(resultNames) && r > 0 {
@@ -116,9 +110,6 @@ type Completion struct {
 	Failure txn.Failure
 	// Blocked is the same as in [txn.TxnReply].
 	Blocked bool
-	// Capped means that a group of a [Coordinator.Moment] stays at the first feature level, see
-	// [txn.TxnReply].
-	Capped bool
 	// Outage means that nothing was applied because Group does not serve. The same work can be sent
 	// again when [Coordinator.Down] allows it.
 	Outage bool

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"
@@ -158,7 +159,7 @@ func (s *scenario) answer(t *testing.T, d *datadriven.TestData) {
 	switch d.Cmd {
 	case "session":
 		first := arg(t, d, "first")
-		step(wire.KindSessionReply, &txn.SessionReply{Client: id.Client, First: first, Session: wire.Op(arg(t, d, "op")), Reserved: d.HasArg("reserved")})
+		step(wire.KindSessionReply, &txn.SessionReply{Level: feature.Newest, Client: id.Client, First: first, Session: wire.Op(arg(t, d, "op")), Reserved: d.HasArg("reserved")})
 	case "full":
 		step(wire.KindTxnReply, &txn.TxnReply{ID: txn.ID{Client: id.Client, Seq: arg(t, d, "first")}, Status: txn.StatusFull})
 	case "values":

@@ -2,8 +2,10 @@ package coordinator
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/short"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -24,7 +26,6 @@ type group struct {
 	session    wire.Op
 	generation wire.Generation // of the group when it opened the session
 	level      wire.Level      // of the group in its last answer
-	capped     bool            // see [txn.TxnReply]
 	first      uint64          // the sequence number in the last OpenSession
 	usedAt     wire.Time       // when the session was last known to be valid
 	// deletesOnly means that the session admits only transactions that delete, because it takes a
@@ -100,6 +101,16 @@ func (c *Coordinator) openSession(now wire.Time, g *group, deletesOnly bool) {
 	c.sender.Send(now, &g.opening.Request)
 }
 
+// awaitFloor asks again for a session that a shard has opened below [feature.Oldest]. Only a node
+// of an earlier release does that, and it could give a transaction another meaning. No transaction
+// goes without a session, so all other code can rely on that level.
+func (c *Coordinator) awaitFloor(now wire.Time, g *group, level wire.Level) {
+	g.opening.Cause = Cause{Group: g.id, Reason: txn.ReasonNotReady, Detail: fmt.Sprintf(
+		"the shard is at feature level %d, and this client needs %d: upgrade and start all its nodes, and remove feature-level from their config files",
+		level, feature.Oldest)}
+	c.sender.BackOff(now, &g.opening.Request)
+}
+
 func (c *Coordinator) onSession(now wire.Time, from Target, body []byte) {
 	var r txn.SessionReply
 	if txn.SessionReplyBody.Decode(body, &r) != nil || r.Session == 0 {
@@ -116,6 +127,10 @@ func (c *Coordinator) onSession(now wire.Time, from Target, body []byte) {
 		return
 	}
 	g.opening.Answered(now, from.Replica)
+	if r.Level < feature.Oldest {
+		c.awaitFloor(now, g, r.Level)
+		return
+	}
 	c.releaseOpening(g)
 	g.session, g.generation, g.usedAt, g.deletesOnly = r.Session, r.Generation, now, r.Reserved
 	g.level = r.Level

@@ -1,8 +1,11 @@
 package coordinator
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -67,9 +70,39 @@ func TestASessionIsEndedWhenItIsOpen(t *testing.T) {
 	if r := c.Ready(); len(r.Send) != 0 || c.Ending() != 1 {
 		t.Fatalf("%d sessions end, %+v", c.Ending(), r.Send)
 	}
-	c.Step(due, to, wire.KindSessionReply, enc(&txn.SessionReply{Client: 0xc, First: 1, Session: 1}))
+	c.Step(due, to, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: 1, Session: 1}))
 	c.End(due)
 	if r := c.Ready(); len(r.Send) != 1 || r.Send[0].Kind != wire.KindEndSession {
 		t.Errorf("%+v", r.Send)
+	}
+}
+
+// A node of an earlier release opens sessions below the floor, where it would take an addition for
+// a plain write. The client sends it no transaction, says why, and goes on when the level has
+// risen.
+func TestNoTransactionGoesToAShardBelowTheFloor(t *testing.T) {
+	c := New(testConfig(1))
+	c.Commit(0, 1, addWork("k"))
+	c.Commit(0, 2, addWork("k"))
+	to := c.Ready().Send[0].To
+	answer := func(now wire.Time, level wire.Level) []wire.Kind {
+		c.Step(now, to, wire.KindSessionReply, enc(&txn.SessionReply{Level: level, Client: 0xc, First: 1, Session: 1}))
+		r := c.Ready()
+		return sentKinds(&r)
+	}
+	if sent := answer(0, feature.Oldest-1); len(sent) > 0 {
+		t.Fatalf("it sends %v", sent)
+	}
+	c.Cancel(0, 2)
+	if done := c.Ready().Done; len(done) != 1 || !strings.Contains(done[0].Cause.Detail, "upgrade and start all its nodes") {
+		t.Errorf("a caller that gives up gets %+v", done)
+	}
+	due, _ := c.NextDeadline()
+	c.Tick(due)
+	if r := c.Ready(); !slices.Contains(sentKinds(&r), wire.KindOpenSession) {
+		t.Errorf("it does not ask again: %v", sentKinds(&r))
+	}
+	if sent := answer(due, feature.Oldest); !slices.Equal(sent, []wire.Kind{wire.KindSubmit}) {
+		t.Errorf("at the floor it sends %v", sent)
 	}
 }

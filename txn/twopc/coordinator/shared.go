@@ -74,7 +74,7 @@ func (c *Coordinator) MayMerge(now wire.Time, groups []wire.GroupID, work *txn.W
 			return false
 		}
 		g := c.group(id)
-		if !c.CanMerge(id) || !g.ready(now, c.cfg.SessionIdle, false) || g.route.Lost() {
+		if !g.ready(now, c.cfg.SessionIdle, false) || g.route.Lost() {
 			return false
 		}
 		early = early && g.repliesEarly

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
@@ -81,10 +80,7 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 		}
 		req := c.addRequest(t.asking, wire.KindRead, p.Group)
 		body := txn.ReadRequest{Nonce: req.nonce, Ownership: req.version, Purpose: r.Purpose, Turn: r.Rank, Stable: p.Stable, Written: p.Written}
-		if body.ForUpdate = true; c.group(p.Group).level < feature.Turns {
-			body.Stable, body.Written = p.Stable.Coarsen(turn.FewSpans), p.Written.Coarsen(turn.FewSpans)
-		}
-		body.Keys, body.Restore = r.Reads, c.restore
+		body.ForUpdate, body.Keys, body.Restore = true, r.Reads, c.restore
 		for slot := range r.Reads {
 			req.slots = append(req.slots, slot)
 		}

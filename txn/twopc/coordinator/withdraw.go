@@ -3,7 +3,6 @@ package coordinator
 import (
 	"cmp"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -48,14 +47,8 @@ type lateness struct {
 
 func (l *lateness) patience() wire.Duration { return times.LateAfter << l.strikes }
 
-// offerWithdrawal returns [twopc.Prepare.Withdrawal] for a new transaction. Transaction recovery at
-// a shard of a lower level would commit from votes that are not binding.
+// offerWithdrawal returns [twopc.Prepare.Withdrawal] for a new transaction.
 func (t *transaction) offerWithdrawal() twopc.SecretHash {
-	for i := range t.participants {
-		if t.participants[i].group.level < feature.Withdraw {
-			return twopc.SecretHash{}
-		}
-	}
 	t.withdrawal.offered = true
 	return t.secrets.withdraw.Hash()
 }

@@ -76,18 +76,16 @@ type storyEntry struct {
 
 var storyLeader = leader.Config{LockTimeout: wire.Second, SessionTimeout: 60 * wire.Second}
 
-// newStory returns shards at the newest feature level, or at the given ones, and a client that has
-// a session at each.
-func newStory(levels ...wire.Level) *story {
+// newStory returns shards whose logs begin below the floor, and a client that has a session at
+// each.
+func newStory() *story {
 	s := &story{now: wire.Time(wire.Second), keys: topology.NewMap(3), clients: map[int]*Coordinator{}, done: map[uint64]Completion{}}
 	for g := range s.shards {
-		level := feature.Newest
-		if g < len(levels) {
-			level = levels[g]
-		}
-		s.shards[g] = &storyShard{testShard: newTestShard(wire.GroupID(g), s.keys, storyLeader)}
+		s.shards[g] = &storyShard{testShard: newEmptyShard(wire.GroupID(g), s.keys, storyLeader)}
 		s.shards[g].Lead(s.now, 0)
-		s.shards[g].append(s.now, [][]byte{replicated.Encode(wire.KindLevel, enc(&twopc.Level{To: level}))})
+		for _, level := range []wire.Level{feature.Oldest - 1, feature.Newest} {
+			s.shards[g].append(s.now, [][]byte{raiseTo(level)})
+		}
 	}
 	for _, party := range []int{owner, outsider} {
 		cfg := testConfig(uint64(party))
@@ -288,7 +286,7 @@ func (s *story) locks(shard int) bool { return slices.Contains(s.shards[shard].s
 
 // restart lets a shard begin a new generation with the first entries of its log.
 func (s *story) restart(g, entries int, restore func(*replicated.State, wire.Op, [][]byte)) {
-	fresh := newTestShard(wire.GroupID(g), s.keys, storyLeader)
+	fresh := newEmptyShard(wire.GroupID(g), s.keys, storyLeader)
 	for _, e := range s.shards[g].log[:entries] {
 		fresh.state.Apply(fresh.state.Applied()+1, e.time, e.commands, nil)
 	}

@@ -82,10 +82,13 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		bad = l.notLeading()
 	}
 	if bad == nil {
-		bad = l.users.checkSender(from, r, l.level)
+		bad = l.users.checkSender(from, r)
 	}
 	if bad == nil {
 		bad = l.mover.CheckCommand(from.isClient(), command)
+	}
+	if bad == nil {
+		bad = l.levels.check(l.state.Level(), command)
 	}
 	if bad == nil {
 		bad = l.validity.check(l.wall(), from, r)

@@ -27,9 +27,8 @@ type hotPath struct {
 }
 
 func newHotPath(t testing.TB) *hotPath {
-	p := &hotPath{leader: lead(t), follower: newShard(t, Config{}).s, submit: txn.Submit{ID: txn.ID{Client: 7}, Session: 1}}
+	p := &hotPath{leader: newOne(t), follower: newShard(t, Config{}).s, submit: txn.Submit{ID: txn.ID{Client: 7}, Session: 1}}
 	p.submit.Work.Writes = []txn.Write{{Key: []byte("0123456789abcdef"), Value: make([]byte, 100)}}
-	p.pass(t, wire.KindOpenSession, txn.OpenSessionBody.Append(nil, &txn.OpenSession{Client: 7, First: 1}))
 	for range 1000 {
 		p.put(t)
 	}

@@ -7,8 +7,6 @@ import (
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // unreportedWait lets requests wait for prepared transactions. It returns what their coordinator
@@ -55,10 +53,11 @@ func TestAFailedPrepareWakesItsWaiters(t *testing.T) {
 
 // repeatsLaterLevel reports whether a repeated vote has a level that a power cut may still take.
 func repeatsLaterLevel(t *testing.T) bool {
-	o := newOne(t)
+	o := newShardAt(t, Config{}, 1, feature.Oldest)
+	o.Lead(0, 3)
 	o.status(wire.KindPrepare, prepare(1, writes("k")))
 	voted := o.s.Level()
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Whole})))
+	o.raiseTo(feature.Newest)
 	o.send(wire.KindSubmit, submit(2, writes("k")))
 	return o.awaitedLevel != voted
 }

@@ -3,17 +3,14 @@ package leader
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // A request that callers share counts for each of them that it has served.
 func TestSharedRequestsCountAsTheirCalls(t *testing.T) {
 	o := newOne(t)
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Parts})))
 	want := func(what string, kind wire.Kind, request any, calls uint64) {
 		t.Helper()
 		before := o.Traffic().Of(kind).Buckets[0]

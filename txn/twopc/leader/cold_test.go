@@ -2,9 +2,12 @@ package leader
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -16,6 +19,12 @@ var coldScenarios = []struct {
 	{asksOnlyInDoubt, []string{"cold-start-asks-all", "accepted-loss-asks-nobody", "upgrade-asks-nobody"}},
 	{wholeLevelWaitsForAll, []string{"whole-level-beside-old-shard", "level-told-before-disk"}},
 	{levelIsNotToldBeforeRollback, []string{"level-told-before-rollback"}},
+	{servesFromTheFloor, []string{"serves-below-floor"}},
+	{raisesAfterRollback, []string{"serves-after-rollback"}},
+	{newShardAsksNobody, []string{"empty-shard-polls"}},
+	{lostShardIsNotAwaited, []string{"lost-shard-locks-others"}},
+	{silentShardIsGivenUp, []string{"silent-shard-locks-others"}},
+	{oldShardIsNotGivenUp, []string{"old-shard-given-up"}},
 }
 
 func TestColdStartsWithoutOtherShards(t *testing.T) {
@@ -59,7 +68,7 @@ func asksOnlyInDoubt() string {
 			restore(wire.Generation(1).Base()+1, nil)
 			p.follow()
 			s.Lead(p.now, 1)
-			if p.run(); (s.role == leading) != (cold && level == feature.Whole) {
+			if p.run(); (s.role > rollingBack) != (cold && level == feature.Whole) {
 				return fmt.Sprintf("level %d, cold %t: role %d", level, cold, s.role)
 			}
 		}
@@ -69,12 +78,11 @@ func asksOnlyInDoubt() string {
 
 // The last shard is upgraded late, and its disks lag.
 func wholeLevelWaitsForAll() string {
-	p := newPowerCutAt(1, feature.Disks-1)
-	p.follow()
+	p := oldData()
 	first, last := p.shards[0], p.shards[len(p.shards)-1]
 	for _, s := range p.shards {
 		if s.Lead(p.now, 1); s != last {
-			s.SetLevel(feature.Whole)
+			s.SetLevel(feature.Oldest)
 		}
 	}
 	if p.run(); first.state.Level() != feature.Whole-1 {
@@ -86,7 +94,7 @@ func wholeLevelWaitsForAll() string {
 		return fmt.Sprintf("level %d beside a shard whose earlier votes may be on no disk", first.state.Level())
 	}
 	last.SetDiskOp(last.state.Applied())
-	if p.run(); first.state.Level() != feature.Whole {
+	if p.run(); first.state.Level() != feature.Oldest || !first.Leads() {
 		return fmt.Sprintf("level %d after the upgrade", first.state.Level())
 	}
 	return ""
@@ -100,10 +108,99 @@ func levelIsNotToldBeforeRollback() string {
 	p.follow()
 	asks, asked := p.shards[0], p.shards[1]
 	asks.Lead(p.now, 1)
-	asks.SetLevel(feature.Whole)
+	asks.SetLevel(feature.Oldest)
 	asked.Lead(p.now, 1)
-	if p.run(); asked.role != rollingBack || asks.levels.Next != asked.id {
-		return fmt.Sprintf("shard 1 has role %d, and the poll is at %v", asked.role, asks.levels.Next)
+	if p.run(); asked.role != rollingBack || !slices.Contains(asks.Raise().Awaited, asked.id) {
+		return fmt.Sprintf("shard 1 has role %d, and the poll awaits %v", asked.role, asks.Raise().Awaited)
+	}
+	return ""
+}
+
+// oldData returns shards with transactions of a level whose votes wait for no disk. None leads.
+func oldData() *powerCut {
+	p := newPowerCutAt(1, feature.Disks-1)
+	p.play()
+	p.follow()
+	return p
+}
+
+// upgrade lets some shards lead, with members that know the floor.
+func (p *powerCut) upgrade(shards ...*cutShard) {
+	for _, s := range shards {
+		s.SetLevel(feature.Oldest)
+		s.Lead(p.now, 1)
+	}
+}
+
+// After a power cut, old data is rolled back first, and then raised.
+func raisesAfterRollback() string {
+	p := oldData()
+	for _, s := range p.shards {
+		s.begin(txn.Timestamp(p.now), 1)
+	}
+	p.follow()
+	first := p.shards[0]
+	p.upgrade(p.shards[1:]...)
+	first.Lead(p.now, 1)
+	if p.run(); first.state.RollbackDue() || first.Leads() {
+		return fmt.Sprintf("role %d at level %d", first.role, first.state.Level())
+	}
+	first.SetLevel(feature.Oldest)
+	p.run()
+	for _, s := range p.shards {
+		if !s.Leads() {
+			return fmt.Sprintf("%v has role %d at level %d", s.id, s.role, s.state.Level())
+		}
+	}
+	return ""
+}
+
+func newShardAsksNobody() string {
+	p := newPowerCutAt(1, feature.First)
+	p.follow()
+	p.upgrade(p.shards[0])
+	if p.run(); !p.shards[0].Leads() {
+		return "a new shard waits for the others"
+	}
+	return ""
+}
+
+func lostShardIsNotAwaited() string {
+	p := oldData()
+	p.shards[0].SetLost(true)
+	p.upgrade(p.shards[1:]...)
+	if p.run(); !p.shards[1].Leads() {
+		return "old data waits for a lost shard"
+	}
+	return ""
+}
+
+// A shard without a leader is awaited for a while, and clients learn which one it is.
+func silentShardIsGivenUp() string {
+	p := oldData()
+	p.upgrade(p.shards[1:]...)
+	s := p.shards[1]
+	if p.run(); s.Leads() || !strings.Contains(s.notLeading().Detail, "waits for "+p.shards[0].id.String()) {
+		return fmt.Sprintf("role %d: %+v", s.role, s.notLeading())
+	}
+	p.now = p.now.Add(times.RollbackPatience)
+	if p.run(); !s.Leads() {
+		return "old data waits for ever for a silent shard"
+	}
+	return ""
+}
+
+// A shard that answers with an old level can still lose its votes, so time does not end the wait.
+func oldShardIsNotGivenUp() string {
+	p := oldData()
+	p.shards[0].Lead(p.now, 1)
+	p.upgrade(p.shards[1:]...)
+	for range 3 {
+		p.now = p.now.Add(times.RollbackPatience / 2)
+		p.run()
+	}
+	if p.shards[1].Leads() {
+		return "old data is raised beside a shard whose votes wait for no disk"
 	}
 	return ""
 }

@@ -16,18 +16,18 @@ var mallory = netip.MustParseAddrPort("10.6.6.6:666")
 // that a session belongs to another host.
 func TestOneHostDoesNotTakeAllSessions(t *testing.T) {
 	const maxSessions = 1 << 16 // see package participant
-	o := lead(t)
+	o := newOne(t)
 	o.from = mallory
 	var last txn.Status
 	for i := range txn.ClientID(maxSessions) {
-		body := enc(&txn.OpenSession{Client: i + 1, First: 1, Host: string(rune(i))})
+		body := enc(&txn.OpenSession{Client: me + 1 + i, First: 1, Host: string(rune(i))})
 		if r := o.do(wire.KindOpenSession, body); r.Kind != wire.KindSessionReply {
 			last = o.txnReply(r).Status
 			break
 		}
 		o.replies = nil
 	}
-	if n := o.Stats().Sessions; last != txn.StatusFull || n != maxSessions/2 {
+	if n := o.Stats().Sessions; last != txn.StatusFull || n != 1+maxSessions/2 { // with that of me
 		t.Fatalf("one host has %d sessions, and then %v", n, last)
 	}
 	o.from = alice

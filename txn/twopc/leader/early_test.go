@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -249,7 +248,6 @@ func earlyOperations(t *testing.T) (wrong string) {
 		"a condition that fails": {txn.Write{Op: txn.OpIfEqual}, 0},
 	} {
 		o := newEarly(t)
-		o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Operations})))
 		c.write.Key = []byte("k")
 		if got := o.early(wire.KindSubmit, submit(9, txn.Work{Writes: []txn.Write{c.write}})); got != c.want {
 			wrong += fmt.Sprintf("%s: %v, want %v\n", name, got, c.want)

@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/twopc"
@@ -30,7 +29,7 @@ func (l *Leader) sweep() bool {
 		return false
 	}
 	until := l.wall() - l.WallError
-	work, spared := l.order.PlanSweep(l.now, until, l.state.Level() >= feature.Turns)
+	work, spared := l.order.PlanSweep(l.now, until)
 	if work == nil {
 		return true
 	}

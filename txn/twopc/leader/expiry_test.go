@@ -5,7 +5,6 @@ import (
 	"math"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -26,7 +25,6 @@ func expiring(at txn.Timestamp, keys ...string) txn.Work {
 // newExpiring returns a leader with the key k. Its wall clock equals its boot-time clock.
 func newExpiring(t *testing.T) *one {
 	o := newEarly(t)
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Expiry})))
 	o.want(o.status(wire.KindSubmit, submit(1, expiring(due, "k"))), txn.StatusCommitted, "k")
 	return o
 }
@@ -168,18 +166,5 @@ func TestManyKeysExpireInSeveralSweeps(t *testing.T) {
 	o.flushNow()
 	if s := o.Stats(); s.ExpiredKeys != 5001 || s.Store.Keys+s.Store.Expiring != 0 {
 		t.Errorf("%+v", s)
-	}
-}
-
-func TestExpiryIsRefusedBelowItsLevel(t *testing.T) {
-	o := newOne(t)
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Expiry - 1})))
-	if why := o.refusal(o.do(wire.KindSubmit, submit(1, expiring(due, "k")))); why.Reason != txn.ReasonMalformed {
-		t.Errorf("%+v", why)
-	}
-	// A merge bypasses the leader. Then all replicas must do what older versions do.
-	o.log(participant.Encode(wire.KindSubmit, submit(1, expiring(due, "k"))))
-	if v := o.s.Value([]byte("k")); !v.Found || v.Expires != 0 {
-		t.Errorf("%+v", v)
 	}
 }

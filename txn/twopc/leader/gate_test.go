@@ -106,7 +106,10 @@ var gateScenarios = []struct {
 	{"below the level all members skip it", "", func(*cachingShard) {
 		o := newHotShard(feature.Gate - 1)
 		m := &gate.Set{Nonce: o.next(), Gate: closedForEveryKey}
-		o.expect("the answer", o.as(root, wire.KindSetGate, m), txn.ReasonMalformed)
+		for allowed, want := range map[wire.Level]txn.Reason{0: txn.ReasonNotReady, feature.Gate: txn.ReasonNotReady, feature.Gate - 1: txn.ReasonMalformed} {
+			o.SetLevel(allowed)
+			o.expect("it waits unless the level is pinned", o.as(root, wire.KindSetGate, m), want)
+		}
 		o.log(participant.Encode(wire.KindSetGate, enc(m)))
 		o.expect("skipped", o.s.Stats().Unreadable, 1)
 	}},

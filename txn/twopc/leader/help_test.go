@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/slab"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -47,27 +48,30 @@ type one struct {
 
 func newShard(t failer, cfg Config) *one { return newShardOf(t, cfg, 1) }
 
-// newShardOf returns the first of some shards.
+// newShardOf returns the first of some shards, at the newest feature level.
 func newShardOf(t failer, cfg Config, shards uint32) *one {
+	return newShardAt(t, cfg, shards, feature.Newest)
+}
+
+// newShardAt returns a shard whose only entry has raised the feature level, and has opened the
+// session of me.
+func newShardAt(t failer, cfg Config, shards uint32, level wire.Level) *one {
 	s := participant.New(participant.Config{Map: topology.NewMap(shards)})
+	s.Apply(1, 0, firstEntry(level), nil)
 	return &one{t: t, s: s, Leader: New(&s.Reader, cfg)}
 }
 
-// lead returns a leader without sessions.
-func lead(t failer) *one {
-	o := newShard(t, Config{})
-	o.Lead(0, 3)
-	return o
+func firstEntry(level wire.Level) [][]byte {
+	return [][]byte{
+		participant.Encode(wire.KindLevel, enc(&twopc.Level{To: level})),
+		participant.Encode(wire.KindOpenSession, enc(&txn.OpenSession{Client: me, First: 1})),
+	}
 }
 
 // newOne returns the leader of group 0, with the session of me open by op 1.
 func newOne(t failer) *one {
-	o := lead(t)
-	o.do(wire.KindOpenSession, enc(&txn.OpenSession{Client: me, First: 1}))
-	if s, ok := o.session(me); !ok || s.Session != 1 {
-		t.Fatalf("no session")
-	}
-	o.replies = nil
+	o := newShard(t, Config{})
+	o.Lead(0, 3)
 	return o
 }
 

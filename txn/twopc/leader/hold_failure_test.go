@@ -5,11 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // doomed writes a key, and returns work that has read it before, and work that needs it absent.
@@ -21,7 +18,6 @@ func (o *one) doomed() (stale, condition txn.Work) {
 
 func failedProposalsWait(t *testing.T) string {
 	o := behindDisks(t)
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Operations})))
 	stale, condition := o.doomed()
 	o.log(append([]byte{byte(wire.KindResolve)}, resolveHere(3)...))
 	for i, work := range []txn.Work{stale, condition, writes("k")} {

@@ -3,7 +3,6 @@ package leader
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/concurrency"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/paxos/wire"
@@ -23,7 +22,7 @@ func (l *Leader) useHotKeys(r *request) {
 	if c.Rank == 0 && !r.isLast() || l.willBeDenied(r) {
 		return
 	}
-	if r.isLast() && l.state.Level() >= feature.HotKeys {
+	if r.isLast() {
 		l.traffic.LastPrepares++
 		m := &r.command.(*participant.Prepare).Message
 		c.Last = m.Last < max(l.state.Clock(), l.state.Reach(l.wall()))

@@ -32,15 +32,14 @@ func (panics) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, arg
 func (panics) Errorf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
 
 func newHotShard(level wire.Level) *hotShard {
-	o := &hotShard{newGuarded(panics{})}
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: level})))
+	o := &hotShard{newGuardedAt(panics{}, level)}
 	o.log(participant.Encode(wire.KindAdvance, enc(&twopc.Advance{Watched: true})))
 	o.writeDisks()
 	return o
 }
 
 func (s hotScenario) wrong() string {
-	return mutant.Complaint(func() { s.play(newHotShard(feature.HotKeys)) })
+	return mutant.Complaint(func() { s.play(newHotShard(feature.Newest)) })
 }
 
 func TestRulesOfHotKeys(t *testing.T) {

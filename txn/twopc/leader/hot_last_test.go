@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -48,13 +47,6 @@ var lastScenarios = []hotScenario{
 		o.answerTo(wire.KindPrepare, near, &r)
 		o.expect("a later commit", r.Status == txn.StatusCommitted && r.Time > near.Last, true)
 		o.expect("far ahead", o.as(root, wire.KindPrepare, far), votedYes)
-	}},
-	{"below the level it only votes, and bounds are unknown", "last-without-level operation-logged-below-level", func(*hotShard) {
-		o := newHotShard(feature.HotKeys - 1)
-		o.expect("the vote", o.as(root, wire.KindPrepare, o.last(writes("h"))), votedYes)
-		add := txn.AddWithin(1, 0, 1)
-		add.Key = []byte("n")
-		o.expect("an addition", o.as(root, wire.KindSubmit, o.submitOf(root, txn.Work{Writes: []txn.Write{add}})), malformed)
 	}},
 	{"an unsure version saves no validation", "unsure-read-is-proof unsure-page-is-proof only-last-is-unsure", func(o *hotShard) {
 		o.as(root, wire.KindSubmit, o.submitOf(root, writes("old", "gone")))

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -23,26 +22,16 @@ func manyDeletes(n int) (w txn.Work) {
 	return w
 }
 
-func TestLargeWorkNeedsItsLevel(t *testing.T) {
+func TestLargeWorkCommits(t *testing.T) {
 	o := newOne(t)
-	o.raiseTo(feature.Large - 1)
 	longer := txn.Work{Writes: []txn.Write{{Key: []byte("k"), Op: txn.OpAppend, Value: []byte("v")}}}
 	o.want(o.status(wire.KindSubmit, submit(1, large("k"))), txn.StatusCommitted, "put")
-	o.want(o.status(wire.KindSubmit, submit(2, longer)), txn.StatusNo, "append")
-	o.replies = nil
-	many := submit(4, manyDeletes(100_000))
-	o.send(wire.KindSubmit, many)
-	if f := o.refusal(o.replies[0]); f.Reason != txn.ReasonTooLarge || !strings.Contains(f.Detail, "16384 before feature level 11") {
-		t.Errorf("%+v", f)
-	}
-	o.raiseTo(feature.Large)
-	o.want(o.status(wire.KindSubmit, submit(3, longer)), txn.StatusCommitted, "append")
-	o.want(o.status(wire.KindSubmit, many), txn.StatusCommitted, "deletes")
+	o.want(o.status(wire.KindSubmit, submit(2, longer)), txn.StatusCommitted, "append")
+	o.want(o.status(wire.KindSubmit, submit(3, manyDeletes(100_000))), txn.StatusCommitted, "deletes")
 }
 
 func TestSilenceLastsUntilTheCommit(t *testing.T) {
 	o := newOne(t)
-	o.raiseTo(feature.Large)
 	o.want(o.status(wire.KindPrepare, prepare(1, large("usual"))), txn.StatusYes, "prepare")
 	if o.Silence() > 0 {
 		t.Error("silence for usual work")
@@ -63,7 +52,6 @@ func TestSilenceLastsUntilTheCommit(t *testing.T) {
 
 func TestOnlyNewLargeRequestsAreRefusedUnread(t *testing.T) {
 	o := newOne(t)
-	o.raiseTo(feature.Large)
 	value := make([]byte, txn.MaxValueBytes)
 	work := txn.Work{Writes: []txn.Write{{Key: []byte("a"), Value: value}, {Key: []byte("b"), Value: value}}}
 	o.want(o.status(wire.KindSubmit, submit(1, work)), txn.StatusCommitted, "with room")
@@ -79,7 +67,6 @@ func TestOnlyNewLargeRequestsAreRefusedUnread(t *testing.T) {
 
 func TestLargeDeletesNeedSpareMemory(t *testing.T) {
 	o := newOne(t)
-	o.raiseTo(feature.Large)
 	full := txn.Work{Writes: []txn.Write{{Key: []byte("FULL"), Value: make([]byte, txn.MaxValueBytes)}}}
 	o.want(o.status(wire.KindSubmit, submit(1, full)), txn.StatusCommitted, "put")
 	o.SetMemory(txn.MaxValueBytes, "n2")
@@ -115,7 +102,6 @@ func TestLargeValidationsAreRefusedUnread(t *testing.T) {
 
 func TestSmallWorkBehindLargeWork(t *testing.T) {
 	o := newOne(t)
-	o.raiseTo(feature.Large)
 	o.want(o.status(wire.KindPrepare, prepare(1, manyDeletes(20_000))), txn.StatusYes, "prepare")
 	locked, free := writes("k"), writes("FREE")
 	if !o.state.BlockedByOwn(tid(2), &locked) || o.state.BlockedByOwn(tid(2), &free) {

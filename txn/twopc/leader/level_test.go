@@ -1,49 +1,68 @@
 package leader
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// A leader proposes the level that all members know, once, and only if the shard is not there yet.
+// A leader proposes the level that the members allow, once, and only if the shard is not there yet.
 func TestTheLeaderRaisesTheLevel(t *testing.T) {
-	o := newShard(t, Config{})
-	turn := func(when string, common wire.Level, want int) {
+	o := newShardAt(t, Config{}, 1, feature.First)
+	turn := func(when string, allowed wire.Level, want int) {
 		t.Helper()
-		o.pending = nil
-		o.SetLevel(common)
+		before := len(o.pending)
+		o.SetLevel(allowed)
 		o.Tick(o.now.Add(wire.Millisecond))
 		o.takeReady()
-		if len(o.pending) != want || want > 0 && o.pending[0][0] != byte(wire.KindLevel) {
-			t.Errorf("%s: proposed %q", when, o.pending)
+		if added := o.pending[before:]; len(added) != want || want > 0 && added[0][0] != byte(wire.KindLevel) {
+			t.Errorf("%s: proposed %q", when, added)
 		}
 	}
-	turn("a follower", 7, 0)
+	turn("a follower", feature.Oldest, 0)
 	o.Lead(0, 3)
-	turn("not all members are known", 0, 0)
+	turn("too few members are known", 0, 0)
 	turn("all know the present level", feature.First, 0)
-	turn("all know a new one", 7, 1)
-	turn("it is proposed already", 7, 0)
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: 7})))
-	turn("it is reached", 7, 0)
-	if o.s.Level() != 7 {
-		t.Errorf("level %d", o.s.Level())
+	for _, level := range []wire.Level{feature.Oldest, feature.Newest} {
+		turn("a higher one is allowed", level, 1)
+		turn("it is proposed already", level, 0)
+		o.flush()
+		turn("it is reached", level, 0)
+		if o.s.Level() != level || !o.Leads() {
+			t.Errorf("level %d, want %d; serves: %t", o.s.Level(), level, o.Leads())
+		}
 	}
 }
 
-// Older replicas would take an operation for a plain write. So it must not be logged before all
-// know it, even if a client sends one.
-func TestOperationsAreRefusedBelowTheirLevel(t *testing.T) {
-	o := newOne(t)
-	add := txn.Work{Writes: []txn.Write{{Key: []byte("n"), Op: txn.OpAdd, Value: txn.Number(1)}}}
-	if why := o.refusal(o.do(wire.KindSubmit, submit(1, add))); why.Reason != txn.ReasonMalformed || o.record(1) != nil {
-		t.Errorf("%+v", why)
+// servesFromTheFloor sends each kind of request before and after the raise.
+func servesFromTheFloor() string {
+	o := newShardAt(panics{}, Config{}, 1, feature.Oldest-1)
+	o.Lead(0, 3)
+	for kind, body := range map[wire.Kind][]byte{
+		wire.KindOpenSession: enc(&txn.OpenSession{Client: me + 1, First: 1}),
+		wire.KindSubmit:      submit(1, writes("k")),
+		wire.KindPrepare:     prepare(2, writes("k")),
+		wire.KindRead:        enc(&txn.ReadRequest{Nonce: 1, Keys: [][]byte{[]byte("k")}}),
+		wire.KindScan:        enc(&txn.ScanRequest{Nonce: 2}),
+		wire.KindWatch:       enc(&txn.WatchRequest{Nonce: 3}),
+		wire.KindUsers:       enc(&rights.UsersRequest{Nonce: 4}),
+	} {
+		o.replies = nil
+		if o.send(kind, body); len(o.replies) != 1 || o.replies[0].Kind != wire.KindRefusal {
+			return fmt.Sprintf("%v is taken below the floor", kind)
+		}
+		if why := o.refusal(o.replies[0]); why.Reason != txn.ReasonNotReady || !strings.Contains(why.Detail, "raises its feature level") {
+			return fmt.Sprintf("%v: %+v", kind, why)
+		}
 	}
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Operations})))
-	o.want(o.status(wire.KindSubmit, submit(1, add)), txn.StatusCommitted, "at its level")
+	o.raiseTo(feature.Oldest)
+	if got := o.status(wire.KindSubmit, submit(1, writes("k"))); got != txn.StatusCommitted {
+		return fmt.Sprintf("at the floor: %v", got)
+	}
+	return ""
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
@@ -18,7 +17,6 @@ import (
 func TestADeleteMakesRoom(t *testing.T) {
 	for _, free := range []int64{0, 5 << 19} {
 		o := newOne(t)
-		o.raiseTo(feature.Large)
 		o.want(o.status(wire.KindSubmit, submit(1, large("k"))), txn.StatusCommitted, "put")
 		o.SetMemory(o.s.Memory()+free, "n2")
 		o.want(o.status(wire.KindSubmit, submit(2, deletes("k"))), txn.StatusCommitted, "delete")
@@ -137,7 +135,6 @@ func appends(key string, bytes int) txn.Work {
 // nearlyFull returns a shard with the data of some work, and so many free bytes.
 func nearlyFull(t *testing.T, work txn.Work, free int64) *one {
 	o := keeper(t, times.DefaultRetention, defaultGarbageBytes)
-	o.raiseTo(feature.Large)
 	o.write(work)
 	o.SetMemory(o.s.Memory()+free, "n")
 	return o

@@ -68,7 +68,7 @@ func (r *requests) next(t *rapid.T, s *participant.State) []byte {
 // Only an outcome in the log may withdraw a yes-vote. At the end no request is waiting.
 func TestReplicasAgree(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		leader, follower := lead(t), newShard(t, Config{}).s
+		leader, follower := newOne(t), newShard(t, Config{}).s
 		var client requests
 		apply := func() {
 			n := rapid.IntRange(0, len(leader.pending)).Draw(t, "batch")
@@ -86,11 +86,6 @@ func TestReplicasAgree(t *testing.T) {
 			}
 			keepVotes(t, leader.s, voted, batch)
 		}
-		leader.send(wire.KindOpenSession, enc(&txn.OpenSession{Client: me, First: 1}))
-		open := leader.pending
-		leader.pending = nil
-		leader.log(open...)
-		follower.Apply(1, 0, open, nil)
 		for step := range rapid.IntRange(1, 80).Draw(t, "steps") {
 			switch rapid.IntRange(0, 9).Draw(t, "what") {
 			case 0, 1, 2:

@@ -15,7 +15,7 @@ func TestARequestInFlightIsNotReleased(t *testing.T) {
 		"in flight": func(o *one, r *request) { o.inFlight.add(r) },
 		"waiting":   func(o *one, r *request) { o.order.Wait(&r.order.Waiter, concurrency.Event{}) },
 	} {
-		o := lead(t)
+		o := newOne(t)
 		r := o.pool.getRequest(wire.KindSubmit, nil)
 		prepare(o, r)
 		func() {

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/concurrency"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
@@ -135,9 +136,9 @@ func (l *Leader) Decoded(commands [][]byte) []participant.Command {
 
 // Applied answers the requests whose commands were applied, and wakes those that waited for them.
 func (l *Leader) Applied(results []participant.Result) {
-	if l.role == rollingBack && !l.state.RollbackDue() {
-		l.setRole(leading, l.view)
-		l.recovery.SuperviseAll(l.now)
+	if l.role == rollingBack && !l.state.RollbackDue() || l.role == raising && l.state.Level() >= feature.Oldest {
+		l.role = elected
+		l.Lead(l.now, l.view)
 		return
 	}
 	if l.role != leading {

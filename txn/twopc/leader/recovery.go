@@ -16,10 +16,10 @@ func (l *Leader) SetStrain(d wire.Duration) { l.recovery.SetStrain(d) }
 // Alarms returns the contradictions in [Leader.Stats] alone, which is cheaper.
 func (l *Leader) Alarms() uint64 { return l.state.Alarms() + l.recovery.Contradictions }
 
-// recoveryDeadline returns when transaction recovery, a rollback or a request to another shard
-// needs a tick.
+// recoveryDeadline returns when transaction recovery, a rollback, a raise of the level or a request
+// to another shard needs a tick.
 func (l *Leader) recoveryDeadline() (wire.Time, bool) {
-	if l.role == rollingBack {
+	if l.role == rollingBack || l.role == raising {
 		return l.now, true
 	}
 	if l.role != leading {

@@ -6,11 +6,13 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/recovery"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/route"
+	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
@@ -21,16 +23,17 @@ var peer = netip.MustParseAddrPort("10.0.1.5:7000")
 // newPeer returns a leader of group 0 in generation 2 that knows groups of three, with the session
 // of me open by its first op.
 func newPeer(t failer) *one {
-	o := newShard(t, Config{Replicas: func(g wire.GroupID) int {
+	s := participant.New(participant.Config{Map: topology.NewMap(1)})
+	o := &one{t: t, s: s, Leader: New(&s.Reader, Config{Replicas: func(g wire.GroupID) int {
 		if g > 9 {
 			return 0
 		}
 		return 3
-	}})
+	}})}
 	o.now = 1_000_000
 	o.s.RestoreEmpty(2)
+	o.s.Apply(opened, 0, firstEntry(feature.Newest), nil)
 	o.Lead(o.now, 3)
-	o.log(participant.Encode(wire.KindOpenSession, enc(&txn.OpenSession{Client: me, First: 1})))
 	return o
 }
 
@@ -667,14 +670,22 @@ func TestAnInquiryEndsWithItsOrphan(t *testing.T) {
 // A session that was used between two checks does not expire, even if the shard's clock has jumped.
 func TestASessionInUseDoesNotExpire(t *testing.T) {
 	o := newPeer(t)
-	o.logAt(o.s.Clock()+2*txn.Timestamp(times.DefaultSessionTimeout), participant.Encode(wire.KindAdvance, enc(&twopc.Advance{})))
+	jumped := o.s.Clock() + 2*txn.Timestamp(times.DefaultSessionTimeout)
+	logPending := func() {
+		batch := o.pending
+		o.pending = nil
+		o.logAt(jumped, batch...)
+	}
+	o.logAt(jumped, participant.Encode(wire.KindAdvance, enc(&twopc.Advance{})))
 	o.pass(times.DefaultSessionTimeout / recovery.IdleChecks)
-	o.want(o.status(wire.KindSubmit, submitHere(2, writes("a"))), txn.StatusCommitted, "submit")
+	o.send(wire.KindSubmit, submitHere(2, writes("a")))
+	logPending()
+	o.want(o.record(2).Status, txn.StatusCommitted, "submit")
 	stale := twopc.Expire{Client: me, Session: opened, Used: 1}
-	o.log(participant.Encode(wire.KindExpire, enc(&stale)))
+	o.logAt(jumped, participant.Encode(wire.KindExpire, enc(&stale)))
 	for range 3 {
 		o.pass(times.DefaultSessionTimeout / recovery.IdleChecks)
-		o.flush()
+		logPending()
 	}
 	if _, open := o.session(me); !open || o.Stats().Expired > 0 {
 		t.Errorf("%+v", o.Stats())

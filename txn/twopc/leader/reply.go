@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -40,7 +39,6 @@ func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 		*m = txn.TxnReply{
 			ID: id, Status: result.Status, Time: result.Time, Key: result.Key, Early: l.wantsProposals(), Level: l.state.Level(),
 			Failure: result.Failure, Sums: result.Sums, Denial: []byte(result.Denial),
-			Capped: l.level == feature.First && l.state.Level() == feature.First,
 		}
 		if m.Early {
 			m.Saves = l.cfg.earlySaves(l.short.commits.Time())

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/watches"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -169,16 +168,14 @@ func (l *Leader) willBeDenied(r *request) bool {
 func (s sender) isClient() bool { return s.Addr.IsValid() && !s.replica }
 
 // checkSender returns why the sender of a command may not even learn its result, or nil.
-func (u *users) checkSender(from sender, r *request, common wire.Level) *txn.Refusal {
+func (u *users) checkSender(from sender, r *request) *txn.Refusal {
 	id := from.Ticket.Credential
 	switch named := participant.CredentialOf(r.command); {
 	case !from.isClient():
 	case named != id:
 		return &txn.Refusal{Reason: txn.ReasonDenied, Detail: u.user(id).Denial("send a command of credential %v", named)}
 	case r.kind == wire.KindSetUser:
-		return u.checkRequest(from.Caller, common)
-	case id != 0 && u.state.Level() < feature.Users: // it has begun again after a loss of data
-		return lacksRecord(id)
+		return requireEncryption(from.Caller)
 	}
 	return nil
 }

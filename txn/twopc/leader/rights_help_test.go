@@ -52,28 +52,25 @@ func revoked(id wire.CredentialID) rights.Record {
 	return r
 }
 
-// newUnguarded returns a leader at the first feature level.
-func newUnguarded(t failer) *guarded {
+// newUnguarded returns a leader without users.
+func newUnguarded(t failer, level wire.Level) *guarded {
 	o := &guarded{sessions: map[wire.CredentialID]wire.Op{}, number: 100}
-	o.one = newShard(t, Config{Users: &o.node, Audit: func(e rights.Event) {
+	o.one = newShardAt(t, Config{Users: &o.node, Audit: func(e rights.Event) {
 		what := string(e.Key)
 		if e.Changed != nil {
 			what = "changed " + e.Changed.Name
 		}
 		o.events = append(o.events, fmt.Sprint(e.User, " ", e.Request, " ", what))
-	}})
+	}}, 1, level)
 	o.SetHasCopy(true)
 	o.Lead(0, 3)
 	return o
 }
 
-func (o *guarded) raise() {
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Users})))
-}
+func newGuarded(t failer) *guarded { return newGuardedAt(t, feature.Newest) }
 
-func newGuarded(t failer) *guarded {
-	o := newUnguarded(t)
-	o.raise()
+func newGuardedAt(t failer, level wire.Level) *guarded {
+	o := newUnguarded(t, level)
 	o.set(userOf(billing, 1, rights.Rights{Write: []string{"bill/"}, Read: []string{"price/"}}), writer(everyKey, 1, ""), userOf(operator, 1, rights.All))
 	for _, id := range []wire.CredentialID{root, billing, everyKey, operator} {
 		o.expect("a session", o.as(id, wire.KindOpenSession, &txn.OpenSession{Client: clientOf(id), First: 1, Credential: id, Salt: 9}), "SessionReply")

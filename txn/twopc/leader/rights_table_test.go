@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/gate"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -131,7 +130,6 @@ func rightsRows() []rightsRow {
 		only("all", wire.KindUsers, admins, func(o *guarded) any { return &rights.UsersRequest{Nonce: o.next()} }),
 		[]rightsRow{{"new", wire.KindSetUser, admins, func(o *guarded, as wire.CredentialID) any { return o.setUser(as, writer(stranger, 1, "x")) }}},
 		[]rightsRow{{"all", wire.KindSetGate, outside, func(o *guarded, as wire.CredentialID) any {
-			o.raiseTo(feature.Gate)
 			return &gate.Set{Nonce: o.next(), Credential: as}
 		}}},
 		only("as default", wire.KindSetUser, inside[:1], func(o *guarded) any { return o.setUser(root, writer(stranger, 1, "x")) }),

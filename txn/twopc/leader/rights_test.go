@@ -2,12 +2,10 @@ package leader
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -205,24 +203,6 @@ var rightsScenarios = []struct {
 		o.send(wire.KindSetUser, enc(o.setUser(root, revoked(billing))))
 		o.goOn()
 		o.expect("both", o.heard(), malformed+", "+malformed)
-	}},
-	{"users wait for their feature level", "spread-below-level", func(o *guarded) {
-		records := slices.Collect(o.node.table.All())
-		o = newUnguarded(o.t)
-		o.SetLevel(feature.First)
-		o.node.learn(*records[0])
-		o.Tick(o.now)
-		o.takeReady()
-		o.expect("proposed", len(o.pending), 0)
-		o.ask(root, wire.KindUsers, &rights.UsersRequest{Nonce: 1})
-		o.ask(root, wire.KindSetUser, o.setUser(root, revoked(billing)))
-		for _, r := range o.replies {
-			o.expect("the text names the level", strings.Contains(o.refusal(r).Detail, "feature level 10"), true)
-		}
-		o.expect("both", o.heard(), malformed+", "+malformed)
-		o.SetLevel(feature.Users)
-		o.expect("while the level rises", o.as(root, wire.KindUsers, &rights.UsersRequest{Nonce: 2}), notReady)
-		o.expect("a user", o.as(billing, wire.KindOpenSession, &txn.OpenSession{Client: clientOf(billing), First: 1, Credential: billing, Salt: 9}), notReady)
 	}},
 	{"many records spread and are read in small pages", "", func(o *guarded) {
 		for id := range wire.CredentialID(40) {

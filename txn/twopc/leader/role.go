@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -12,10 +13,12 @@ const (
 	following   role = iota // sends clients to the leader
 	elected                 // leads, but cannot serve before its log is chosen and applied: asks clients to wait
 	rollingBack             // leads after a loss of data, and finds out what to roll back, see package rollback
+	raising                 // leads a shard below the oldest feature level that serves, see floor.go
 	leading
 )
 
-// Lead begins a term: this replica leads the view and has applied its log.
+// Lead begins a term: this replica leads the view and has applied its log. It serves when the
+// shard has no rollback to do, and has reached [feature.Oldest].
 func (l *Leader) Lead(now wire.Time, view wire.View) {
 	l.now = now
 	switch {
@@ -23,6 +26,10 @@ func (l *Leader) Lead(now wire.Time, view wire.View) {
 	case l.state.RollbackDue():
 		l.setRole(rollingBack, view)
 		l.rollback.Begin(now, l.cfg.Replicas)
+	case l.state.Level() < feature.Oldest:
+		l.setRole(raising, view)
+		l.levels.began = now
+		l.levels.poll.Begin(now, l.cfg.Replicas)
 	default:
 		l.setRole(leading, view)
 		l.recovery.SuperviseAll(now)
@@ -65,6 +72,8 @@ func (l *Leader) notLeading() *txn.Refusal {
 		why.Reason = txn.ReasonDataLoss
 	case l.role == rollingBack:
 		why.Detail = "the shard finds out which transactions other shards have lost"
+	case l.role == raising:
+		why.Detail = l.levels.whyRaising()
 	case l.role == following && l.view.Epoch().Configuration() > 0:
 		why.Detail = txn.MembersChanged
 	}

@@ -8,10 +8,6 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// SetLevel sets the newest feature level that all members of the group know and allow, or 0 if that
-// is not known now. The leader raises the level of the shard to it.
-func (l *Leader) SetLevel(common wire.Level) { l.level = common }
-
 // RollbackState describes a rollback for operators.
 type RollbackState struct {
 	// Awaited are the shards that must answer before this one can serve. It has waited since Began.
@@ -58,7 +54,7 @@ func (l *Leader) RollbackReply(now wire.Time, from route.Target, body []byte) {
 		l.ignored++
 	case m.Round != rollback.LevelRound:
 		l.rollback.Answered(now, from, &m)
-	case l.levels.Answered(now, from, &m):
-		l.carryOut(l.levels.Raise(now, l.level))
+	default:
+		l.levels.poll.Answered(now, from, &m)
 	}
 }

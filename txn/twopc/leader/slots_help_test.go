@@ -74,7 +74,7 @@ func playMove(play func(*moving)) (wrong string) {
 	w.directory = directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Group{{Members: []string{"n"}}}})
 	w.a, w.b, w.c = w.newShard(0), w.newShard(1), w.newShard(2)
 	for _, s := range w.shards() {
-		s.log(wire.KindLevel, &twopc.Level{To: feature.Slots})
+		s.log(wire.KindLevel, &twopc.Level{To: feature.Oldest})
 		s.open()
 	}
 	play(w)

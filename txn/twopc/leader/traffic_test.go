@@ -58,6 +58,7 @@ func TestTrafficIsCounted(t *testing.T) {
 			t.Errorf("%v: %d answers that took %d ns, want %d and %d", k, m, s, n, sum)
 		}
 	}
+	o.do(wire.KindOpenSession, enc(&txn.OpenSession{Client: me + 1, First: 1}))
 	want(wire.KindOpenSession, 1, 0)
 	o.send(wire.KindSubmit, submit(2, writes("k")))
 	o.send(wire.KindSubmit, submit(2, writes("k"))) // a copy on its way

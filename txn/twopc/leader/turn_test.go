@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/test/mutant"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/internal/txn/turn"
@@ -209,14 +208,11 @@ var turnStories = []story{
 		o.do(wire.KindCommit, enc(&twopc.Commit{ID: tid(1), Secret: twopc.Secret{9}}))
 		o.says(2, 0, false)
 	}},
-	{"a Sweep spares keys from its level on", "spares-at-old-level", func(t *testing.T) {
-		for _, level := range []wire.Level{feature.Turns - 1, feature.Turns} {
-			o := newOne(t)
-			o.raiseTo(level)
-			o.submitIn(0, 1, expiring(due, "a\xff", "b"))
-			o.logAt(due, participant.Encode(wire.KindSweep, enc(&twopc.Sweep{Until: due, Spared: string(enc(new(spansOf("a\xff"))))})))
-			see(!o.has("b") && o.has("a\xff") == (level == feature.Turns), "all replicas delete the same keys")
-		}
+	{"a Sweep spares the keys that it names", "", func(t *testing.T) {
+		o := newOne(t)
+		o.submitIn(0, 1, expiring(due, "a\xff", "b"))
+		o.logAt(due, participant.Encode(wire.KindSweep, enc(&twopc.Sweep{Until: due, Spared: string(enc(new(spansOf("a\xff"))))})))
+		see(!o.has("b") && o.has("a\xff"), "all replicas delete the same keys")
 	}},
 	{"a commit waits for them in its turn", "turn-waits-briefly", func(t *testing.T) {
 		o := newOne(t)
@@ -310,20 +306,17 @@ var turnStories = []story{
 		}
 	}},
 	{"transactions that yield do not fill their session", "refusals-pile-up", func(t *testing.T) {
-		for level, records := range map[wire.Level]int{feature.Newest: 1, feature.Slots: 2} {
-			o := newOne(t)
-			o.raiseTo(level)
-			o.take(1, turn.ForRun, "a", "a")
-			o.prepareIn(0, 1, writes("a"))
-			o.send(wire.KindSubmit, enc(&txn.Submit{ID: tid(2), Session: 1, LowWater: 2, Work: writes("a")}))
-			o.after(times.DefaultLockTimeout)
-			o.says(2, txn.StatusRefused, true)
-			see(o.Stats().Records == records, "a refused Submit raises the mark, from its level on")
-			var p twopc.Prepare
-			see(twopc.PrepareBody.Decode(prepare(3, writes("a")), &p) == nil, "a Prepare is decoded")
-			p.LowWater = 3
-			see(o.status(wire.KindPrepare, enc(&p)) == txn.StatusRefused, "a Prepare yields")
-			see((o.record(2) == nil) == (records == 1), "it raises the mark, too")
-		}
+		o := newOne(t)
+		o.take(1, turn.ForRun, "a", "a")
+		o.prepareIn(0, 1, writes("a"))
+		o.send(wire.KindSubmit, enc(&txn.Submit{ID: tid(2), Session: 1, LowWater: 2, Work: writes("a")}))
+		o.after(times.DefaultLockTimeout)
+		o.says(2, txn.StatusRefused, true)
+		see(o.Stats().Records == 1, "a refused Submit raises the mark")
+		var p twopc.Prepare
+		see(twopc.PrepareBody.Decode(prepare(3, writes("a")), &p) == nil, "a Prepare is decoded")
+		p.LowWater = 3
+		see(o.status(wire.KindPrepare, enc(&p)) == txn.StatusRefused, "a Prepare yields")
+		see(o.record(2) == nil, "it raises the mark, too")
 	}},
 }

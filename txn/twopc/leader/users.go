@@ -2,7 +2,6 @@ package leader
 
 import (
 	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/duty"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
@@ -50,7 +49,7 @@ func (l *Leader) followUsers() {
 // spread proposes records that the node has and the shard lacks.
 func (u *users) spread(now wire.Time) (duties duty.List) {
 	all, own := u.ofNode(), u.state.Users()
-	if all.Digest() == own.Digest() || now < u.spreadAt || u.state.Level() < feature.Users || u.inFlight.has(u.spreading) {
+	if all.Digest() == own.Digest() || now < u.spreadAt || u.inFlight.has(u.spreading) {
 		return nil
 	}
 	u.spreadAt = now.Add(times.SpreadInterval)
@@ -82,22 +81,12 @@ func (u *users) auditChanges(r *request) {
 	}
 }
 
-// checkRequest returns why nobody may read or write records in this way, or nil. common is the
-// level of [Leader.SetLevel].
-func (u *users) checkRequest(from wire.Caller, common wire.Level) *txn.Refusal {
-	level := u.state.Level()
-	switch {
-	case from.Ticket.Clear():
+// requireEncryption returns why nobody may read or write records in this way, or nil.
+func requireEncryption(from wire.Caller) *txn.Refusal {
+	if from.Ticket.Clear() {
 		return participant.Malformed("user records have secrets, and never travel in clear: set encryption to on or required on all nodes")
-	case level >= feature.Users:
-		return nil
 	}
-	why := participant.Malformed("users need feature level %d, and the shard is at level %d: "+
-		"upgrade and start all its nodes, and check feature-level in their config files", feature.Users, level)
-	if common == 0 || common >= feature.Users { // the level may be about to rise
-		why.Reason = txn.ReasonNotReady
-	}
-	return why
+	return nil
 }
 
 func (l *Leader) readUsers(now wire.Time, from wire.Caller, body []byte) {
@@ -108,7 +97,7 @@ func (l *Leader) readUsers(now wire.Time, from wire.Caller, body []byte) {
 		l.refuseRead(r, participant.Malformed("%v", err))
 		return
 	}
-	l.admitRead(r, l.users.checkRequest(from, l.level), true)
+	l.admitRead(r, requireEncryption(from), true)
 }
 
 func (l *Leader) answerUsers(r *read, w *waiter) {

@@ -80,13 +80,17 @@ func (l *Leader) Tick(now wire.Time) {
 	if l.role == rollingBack {
 		l.carryOut(l.rollback.Tick(now))
 	}
+	if l.role == raising {
+		l.levels.poll.Tick(now)
+		l.carryOut(l.levels.raise(l.state.Level()))
+	}
 	if l.role == leading {
 		l.shard.Others.Tick(now)
 		l.carryOut(l.recovery.Tick(now))
 		l.sweep()
 		l.carryOut(l.garbage.collect(now, l.wall()))
 		l.advanceClock(now)
-		l.carryOut(l.levels.Raise(now, l.level))
+		l.carryOut(l.levels.raise(l.state.Level()))
 		l.carryOut(l.users.spread(now))
 		l.meter.countWaits(now, l.order)
 	}

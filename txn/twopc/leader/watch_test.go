@@ -4,11 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/watches"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc"
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
@@ -58,7 +56,6 @@ func TestChangesEndBeforeAnOpenVote(t *testing.T) {
 
 func TestIdleShardMovesItsClockForAWatch(t *testing.T) {
 	o := newOne(t)
-	o.log(participant.Encode(wire.KindLevel, enc(&twopc.Level{To: feature.Newest})))
 	const need = participant.MaxAhead / 2
 	o.askChanges(txn.WatchRequest{Need: need})
 	if r := o.wantChanges(); r.Through.Time < need || !o.restored().s.History().Watched() {

@@ -1,7 +1,6 @@
 package participant
 
 import (
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/history"
 	"github.com/anodekv/anode/txn/mvcc"
@@ -43,7 +42,7 @@ func (s *State) write(writes []txn.Write, parts txn.Parts, at txn.Position, vote
 // ones, but a new leader logs recorded proposals unchecked. The level at the vote decides, because
 // a replica of an older version has not kept the parts for the commit.
 func (r *Reader) partsOf(parts txn.Parts, writes []txn.Write) txn.Parts {
-	if len(parts) == 0 || r.level < feature.Parts || !parts.Fit(len(writes)) {
+	if len(parts) == 0 || meaning(r.level).ignoresParts() || !parts.Fit(len(writes)) {
 		return nil
 	}
 	return parts
@@ -52,7 +51,7 @@ func (r *Reader) partsOf(parts txn.Parts, writes []txn.Write) txn.Parts {
 // follow moves the clock past a time that a client has seen, and returns the clock. It ignores a
 // time that is too far ahead, see [Reader.Reach].
 func (s *State) follow(seen txn.Timestamp) txn.Timestamp {
-	if seen >= s.clock && s.level >= feature.Expiry && seen < s.Reach(s.proposed) {
+	if seen >= s.clock && !meaning(s.level).lacksExpiry() && seen < s.Reach(s.proposed) {
 		s.clock = seen + 1
 	}
 	return s.clock

@@ -25,7 +25,7 @@
 // All replicas must apply an entry in the same way, also while a cluster is upgraded. So a new
 // version of the program may change what a command does, or add a command, only at a new feature
 // level: it raises [feature.Newest], and does as before while [Reader.Level] is lower. The leader
-// writes a [Level] when all members know the new level.
+// writes a [Level] when all members know the new level. replay.go has the levels of old logs.
 //
 // # Expiry
 //

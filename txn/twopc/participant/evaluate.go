@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -39,19 +38,19 @@ func (s *State) validate(t Transaction, work *txn.Work, parts txn.Parts, r *reco
 // evaluate evaluates the operations of a transaction in the present state. No other transaction may
 // have locked their keys. Below the level of operations all writes only set keys.
 func (r *Reader) evaluate(work *txn.Work, parts txn.Parts) evaluated {
-	if r.level < feature.Expiry && work.HasExpiry() {
+	if meaning(r.level).lacksExpiry() && work.HasExpiry() {
 		work = withoutExpiry(work) // leaders refuse it, but a merge does not
 	}
-	if r.level < feature.Operations || !work.HasOperations() {
+	if meaning(r.level).onlySets() || !work.HasOperations() {
 		return evaluated{writes: work.Writes}
 	}
 	maxValue, maxValues := txn.MaxValueBytes, txn.MaxTransactionBytes
-	if r.level < feature.Large {
+	if meaning(r.level).hasBasicLimits() {
 		maxValue, maxValues = txn.BasicValueBytes, txn.BasicTransactionBytes
 	}
 	e, size := evaluated{writes: slices.Clone(work.Writes)}, 0
 	var sums map[string]*txn.Write // of the earlier parts
-	if r.level >= feature.Sums && r.partsOf(parts, work.Writes) != nil {
+	if !meaning(r.level).lacksSums() && r.partsOf(parts, work.Writes) != nil {
 		sums = map[string]*txn.Write{}
 	}
 	for i := range e.writes {

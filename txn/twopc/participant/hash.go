@@ -1,7 +1,6 @@
 package participant
 
 import (
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/cespare/xxhash/v2"
 	"github.com/zeebo/xxh3"
@@ -32,7 +31,7 @@ func newCommandHash(b []byte, sum uint64) commandHash {
 
 // forRecord returns the hash for a new record of a shard.
 func (h commandHash) forRecord(of *Reader) uint64 {
-	if h.large != nil && of.level < feature.XXH3 {
+	if h.large != nil && meaning(of.level).usesXXH64() {
 		return xxhash.Sum64(h.large)
 	}
 	return h.sum

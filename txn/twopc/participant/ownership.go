@@ -3,7 +3,6 @@ package participant
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/move"
 	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/paxos/wire"
@@ -36,13 +35,13 @@ func (o *ownership) noteWrites(op wire.Op, writes []txn.Write) {
 
 // noteMoment records an empty transaction. With one, a client begins a snapshot read.
 func (s *State) noteMoment(w *txn.Work) {
-	if w.Empty() && s.level >= feature.Slots {
+	if w.Empty() && !meaning(s.level).hasFixedSlots() {
 		s.own.change().Moment = s.clock
 	}
 }
 
 func (r *Reader) ownershipDigest() uint64 {
-	if r.level >= feature.Slots && r.own.sum == 0 {
+	if !meaning(r.level).hasFixedSlots() && r.own.sum == 0 {
 		r.own.sum = r.own.Digest()
 	}
 	return r.own.sum
@@ -50,7 +49,7 @@ func (r *Reader) ownershipDigest() uint64 {
 
 // ownershipItem returns what a snapshot has of the slots.
 func (r *Reader) ownershipItem() *move.Ownership {
-	if r.level < feature.Slots {
+	if meaning(r.level).hasFixedSlots() {
 		return nil
 	}
 	return new(r.own.Ownership)
@@ -83,7 +82,7 @@ func (r *Reader) Written() []move.Written { return r.own.written }
 // has acted on a later change of the slots, so the shard still knows them. Nor has anybody acted
 // on a later withdrawal, so the votes stay as they are.
 func (s *State) RestoreCold(op wire.Op, merged [][]byte) {
-	sure := s.level >= feature.Slots && s.own.Generation == s.generation
+	sure := !meaning(s.level).hasFixedSlots() && s.own.Generation == s.generation
 	s.beginWithCopy(op, merged)
 	if sure {
 		s.own.change().Generation = s.generation
@@ -102,7 +101,7 @@ func OwnershipOf(t Transaction) wire.Op {
 // another shard. It is then voted down. At version 0 the decoder has checked the keys.
 func (r *Reader) Misdirected(t Transaction) bool {
 	version := OwnershipOf(t)
-	if version|r.own.Version == 0 || r.level < feature.Slots {
+	if version|r.own.Version == 0 || meaning(r.level).hasFixedSlots() {
 		return false
 	}
 	return version != r.own.Version || !r.Owns(t.Work())
@@ -128,18 +127,6 @@ func (r *Reader) PreparedIn(set slots.Set) (ids []txn.ID) {
 type aboutSlots struct{ wholeShard }
 
 func (aboutSlots) needsSlotsLevel() {}
-
-// tooOldForSlots reports whether a version without moves skips a command that this one can read.
-func (r *Reader) tooOldForSlots(c Command) bool {
-	if r.level >= feature.Slots {
-		return false
-	}
-	if t, ok := c.(Transaction); ok {
-		return OwnershipOf(t) != 0 && !r.Owns(t.Work())
-	}
-	_, about := c.(interface{ needsSlotsLevel() })
-	return about
-}
 
 func checkSlots(set slots.Set) *txn.Refusal {
 	if !set.Valid() {

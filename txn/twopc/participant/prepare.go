@@ -1,7 +1,6 @@
 package participant
 
 import (
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 )
@@ -51,7 +50,7 @@ func (c *Prepare) known(r *Reader) (Result, bool) {
 }
 
 func (c *Prepare) apply(s *State, at txn.Position, time txn.Timestamp) Result {
-	if c.Message.Last != 0 && s.level >= feature.HotKeys {
+	if c.Message.Last != 0 && !meaning(s.level).lacksHotKeys() {
 		return c.applyLast(s, at, time)
 	}
 	return c.vote(s)
@@ -85,7 +84,7 @@ func (c *Prepare) vote(s *State) Result {
 		// The results of operations stay right, because the locks keep the keys as they are.
 		p := s.getPrepared(m, e.writes)
 		r.status, r.time, r.sums, r.prepare, r.members = txn.StatusYes, time, e.sums, p, p.Members
-		if m.Withdrawal != (twopc.SecretHash{}) && s.level >= feature.Withdraw {
+		if m.Withdrawal != (twopc.SecretHash{}) && !meaning(s.level).bindsAllVotes() {
 			r.standing, p.Withdrawal = twopc.Withdrawable, m.Withdrawal
 		}
 		s.locks.Lock(m.ID, &p.Work)

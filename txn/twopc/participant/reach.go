@@ -1,9 +1,6 @@
 package participant
 
-import (
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/txn"
-)
+import "github.com/anodekv/anode/txn"
 
 // How far clients can move the shard's clock. Usually that is [MaxAhead] beyond the wall clocks.
 // But if the clocks of several shards are far ahead, they still differ by the number of their
@@ -27,7 +24,7 @@ func (r *Reader) Reach(wall txn.Timestamp) txn.Timestamp {
 // that when the wall clocks have reached it.
 func (s *State) checkReach() {
 	switch t := &s.steps; {
-	case s.level < feature.Disks:
+	case meaning(s.level).followsWallClocks():
 	case s.clock <= t.Wall:
 		t.Ahead, t.AheadSince = 0, 0
 	case s.clock > s.Reach(t.Wall):

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -44,7 +43,7 @@ func newRecentCommits(list []RecentCommit) (r recentCommits) {
 
 // rememberCommit adds a commit to the recent ones, and drops those that are too old.
 func (s *State) rememberCommit(r *record, time txn.Timestamp) {
-	if s.level < feature.Rollback || len(r.members) < 2 || len(r.prepare.Work.Writes) == 0 {
+	if meaning(s.level).forgetsCommits() || len(r.members) < 2 || len(r.prepare.Work.Writes) == 0 {
 		return
 	}
 	recent := &s.recent
@@ -84,3 +83,7 @@ func (r *Reader) Committed(id txn.ID) (txn.Timestamp, bool) {
 }
 
 func compareVote(v twopc.Vote, id txn.ID) int { return v.ID.Compare(id) }
+
+// SharesTransactions reports whether the shard has a prepared transaction, or remembers a commit
+// over several shards.
+func (r *Reader) SharesTransactions() bool { return len(r.recent.list) > 0 || len(r.Prepared()) > 0 }

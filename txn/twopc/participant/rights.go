@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -102,9 +101,6 @@ func (r *Reader) Refuses(c Command) *txn.Refusal {
 	switch c := c.(type) {
 	case *setUser:
 		why = c.denial(r)
-		if r.level < feature.Users {
-			return Malformed("the shard has no users before feature level %d: finish the upgrade", feature.Users)
-		}
 	case *setGate:
 		why = c.denial(r)
 	case *OpenSession:

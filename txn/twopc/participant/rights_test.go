@@ -340,7 +340,6 @@ func usersWaitForTheirLevel(o *one) {
 	o.do(wire.KindLevel, enc(&twopc.Level{To: feature.Users - 1}))
 	o.log(setUserBy(0, billing), caller{billing.ID, me, 1}.submit(1, writes("bill/1")))
 	o.expect(o.Users().Len() == 0 && o.Stats().Unreadable == 2, "%d users, %+v", o.Users().Len(), o.Stats())
-	o.expect(o.Refuses(o.decoded(setUserBy(0, billing))) != nil, "a leader would log a SetUser")
 }
 
 func snapshotsHaveUsers(o *one) {

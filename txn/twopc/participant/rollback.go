@@ -3,7 +3,6 @@ package participant
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -51,7 +50,7 @@ func (all endings) digest() (sum uint64) {
 // the same time. If the shard has lost data again before it could roll back, nothing has changed
 // since.
 func (s *State) end(before wire.Generation, ended txn.Timestamp) {
-	if s.level < feature.Rollback || s.RollbackDue() {
+	if meaning(s.level).forgetsCommits() || s.RollbackDue() {
 		return
 	}
 	e := Ending{Generation: before, Time: ended, Horizon: s.store.Horizon()}

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -98,7 +97,7 @@ func (s *State) admit(t Transaction, op wire.Op) (*session, txn.Status) {
 // noteRefused takes the low-water mark of a transaction that follows its refusal. During a long
 // turn a leader may refuse all transactions of a client, and their records would close its session.
 func (s *State) noteRefused(t Transaction, op wire.Op) {
-	if s.level >= feature.Sums {
+	if !meaning(s.level).lacksSums() {
 		s.admit(t, op)
 	}
 }
@@ -114,7 +113,7 @@ func (s *State) updateLastUsed(open *session) {
 
 // unfinishedOf returns [txn.Submit.Unfinished], if the level allows it.
 func unfinishedOf(t Transaction, level wire.Level) uint64 {
-	if level < feature.Whole {
+	if meaning(level).ignoresUnfinished() {
 		return 0
 	}
 	if p, ok := t.(*Prepare); ok {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/paxos/coder"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/history"
@@ -52,7 +51,7 @@ func (s *State) Snapshot() *Snapshot {
 	n := &Snapshot{op: s.applied, store: s.store.Snapshot(), of: s.store, sessions: s.sessionOrder.snapshot()}
 	n.group, n.keys = s.group, s.decoder.keys
 	n.head, n.users = s.snapshotHead(), slices.Collect(s.users.All())
-	if s.level >= feature.Expiry {
+	if !meaning(s.level).lacksExpiry() {
 		n.head.History, n.changes = s.history.Snapshot()
 	}
 	return n

@@ -6,7 +6,6 @@ import (
 
 	"github.com/anodekv/anode/internal/access/rights"
 	"github.com/anodekv/anode/internal/paxos/coder"
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/history"
@@ -101,7 +100,7 @@ func (g *Staging) addHead(body []byte) error {
 	if g.discard == nil {
 		s.store.Reserve(h.Versions)
 	}
-	if h.Level >= feature.XXH3 {
+	if !meaning(h.Level).usesXXH64() {
 		s.store.UseXXH3From(h.XXH3From)
 	}
 	s.store.LoadFloor(txn.Position{Op: h.FloorOp, Index: h.FloorIndex})

@@ -3,7 +3,6 @@ package participant
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -49,7 +48,7 @@ func (s *State) doubtVotes() {
 // level for that. Their votes would be binding here, although the lost end may have the level and
 // the withdrawal. Without a record they count as lost.
 func (s *State) withoutUnknownVotes(merged [][]byte) [][]byte {
-	if s.level >= feature.Withdraw {
+	if !meaning(s.level).bindsAllVotes() {
 		return merged
 	}
 	return slices.DeleteFunc(slices.Clone(merged), func(command []byte) bool {

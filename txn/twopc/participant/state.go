@@ -194,7 +194,7 @@ func (s *State) Apply(op wire.Op, proposed txn.Timestamp, commands [][]byte, dec
 			s.results = append(s.results, s.apply(c, wire.Kind(b[0]), at, time))
 			continue
 		}
-		if c == nil || s.TooOldFor(c) || s.level < feature.Large && CheckBasic(c, len(b)) != nil {
+		if c == nil || s.TooOldFor(c) || meaning(s.level).hasBasicLimits() && CheckBasic(c, len(b)) != nil {
 			s.unreadable++
 			s.results = append(s.results, Result{})
 			continue

@@ -5,7 +5,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/times"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/mvcc"
@@ -43,7 +42,7 @@ func (s *steps) digest() uint64 {
 // Step records a step of the wall clocks, after which they are ahead of the steady clock by shift.
 // It is called before [State.Apply] for the entry that has the step.
 func (s *State) Step(proposed, shift txn.Timestamp) {
-	if s.level >= feature.Disks {
+	if !meaning(s.level).followsWallClocks() {
 		t := &s.steps
 		t.Wall, t.Shift, t.Before, t.Clock = proposed, shift, t.Shift, s.clock
 		s.store.SetShift(shift)
@@ -53,7 +52,7 @@ func (s *State) Step(proposed, shift txn.Timestamp) {
 // passTime records the time of an entry. If the wall clocks were set back and no leader has noticed
 // that, nobody knows how much time has passed. It counts as none, so that no key expires early.
 func (s *State) passTime(proposed txn.Timestamp) {
-	if s.level < feature.Disks {
+	if meaning(s.level).followsWallClocks() {
 		return
 	}
 	if proposed < s.steps.Wall-times.MaxSetBack {
@@ -71,7 +70,7 @@ func (r *Reader) Steady() (time, shift txn.Timestamp) {
 // committed. That is the commit timestamp, which all participants share, unless it is no time of
 // day by the present wall clocks: it is far ahead of them, or they have stepped since the vote.
 func (r *Reader) TTLStart(vote, commit txn.Timestamp) txn.Timestamp {
-	if r.level >= feature.Disks && (commit > r.proposed+MaxAhead || vote <= r.steps.Clock) {
+	if !meaning(r.level).followsWallClocks() && (commit > r.proposed+MaxAhead || vote <= r.steps.Clock) {
 		return r.proposed
 	}
 	return commit
@@ -81,7 +80,7 @@ func (r *Reader) TTLStart(vote, commit txn.Timestamp) txn.Timestamp {
 func (s *State) putExpiring(w *txn.Write, at txn.Position, vote, commit txn.Timestamp) txn.Timestamp {
 	v := mvcc.Version{At: at, Time: commit, Value: w.Value, Expires: w.Expiry.Time(commit)}
 	switch {
-	case s.level < feature.Disks:
+	case meaning(s.level).followsWallClocks():
 	case w.Expiry < 0:
 		v.Steady = w.Expiry.Time(max(s.TTLStart(vote, commit)-s.steps.Shift, 0))
 	default:
@@ -99,7 +98,7 @@ func (s *State) putExpiring(w *txn.Write, at txn.Position, vote, commit txn.Time
 // sessionTime returns the time by which sessions become idle. That is the shard's clock, unless it
 // stands still because it is ahead. So it can go back.
 func (r *Reader) sessionTime() txn.Timestamp {
-	if r.level >= feature.Disks && r.clock > r.steps.Wall+MaxAhead {
+	if !meaning(r.level).followsWallClocks() && r.clock > r.steps.Wall+MaxAhead {
 		return r.steps.Wall
 	}
 	return r.clock

@@ -4,7 +4,6 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/turn"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
@@ -24,11 +23,11 @@ type Sweep struct {
 //
 // If the wall clocks have stepped since the leader chose Until, it is no time of day any more.
 func (c *Sweep) apply(s *State, at txn.Position, time txn.Timestamp) Result {
-	if s.level >= feature.Disks && (c.Message.Shift != s.steps.Shift || min(c.Message.Until, time) > s.proposed+MaxAhead) {
+	if !meaning(s.level).followsWallClocks() && (c.Message.Shift != s.steps.Shift || min(c.Message.Until, time) > s.proposed+MaxAhead) {
 		return Result{Status: txn.StatusNone}
 	}
 	var spared []txn.Range
-	if s.level >= feature.Turns && c.Message.Spared != "" && wire.DecodeValue([]byte(c.Message.Spared), &spared) != nil {
+	if !meaning(s.level).sparesNothing() && c.Message.Spared != "" && wire.DecodeValue([]byte(c.Message.Spared), &spared) != nil {
 		return Result{Status: txn.StatusNone}
 	}
 	due := c.due(&s.Reader, min(c.Message.Until, time))
@@ -40,7 +39,7 @@ func (c *Sweep) apply(s *State, at txn.Position, time txn.Timestamp) Result {
 
 // due returns the keys that the Sweep may delete.
 func (c *Sweep) due(r *Reader, until txn.Timestamp) iter.Seq[[]byte] {
-	if c.Message.Only == "" || r.level < feature.HotKeys {
+	if c.Message.Only == "" || meaning(r.level).lacksHotKeys() {
 		return r.store.Due(until)
 	}
 	var named [][]byte
@@ -55,7 +54,7 @@ func (c *Sweep) due(r *Reader, until txn.Timestamp) iter.Seq[[]byte] {
 
 // NamesSwept reports whether the next Sweep should name its keys. During a move, any number of
 // foreign keys can be due. The leader then passes over them in steps, and followers not at all.
-func (r Locks) NamesSwept() bool { return r.level >= feature.HotKeys && r.store.Hides() }
+func (r Locks) NamesSwept() bool { return r.store.Hides() }
 
 // NextExpiry returns the earliest time at which a key expires, and false if none does.
 func (r *Reader) NextExpiry() (txn.Timestamp, bool) { return r.store.NextExpiry() }
@@ -90,7 +89,7 @@ func (r Locks) walkDue(due iter.Seq[[]byte], stays func([]byte) bool, yield func
 	n, size := 0, 0
 	for key := range due {
 		locked := stays(key)
-		if !locked || r.level < feature.Sums {
+		if !locked || meaning(r.level).lacksSums() {
 			n, size = n+1, size+len(key)
 		}
 		if n > maxSwept || size > txn.BasicTransactionKeyBytes || !yield(key, locked) {
@@ -109,13 +108,4 @@ func (r *Reader) Affects(c *Sweep, work *txn.Work) bool {
 	return len(work.Ranges) > 0 || c.Message.Shift != r.steps.Shift ||
 		slices.ContainsFunc(work.Reads, func(x txn.Read) bool { return due(x.Key) }) ||
 		slices.ContainsFunc(work.Writes, func(x txn.Write) bool { return due(x.Key) })
-}
-
-// withoutExpiry returns the writes of work as a version without expiry reads them.
-func withoutExpiry(work *txn.Work) *txn.Work {
-	writes := slices.Clone(work.Writes)
-	for i := range writes {
-		writes[i].Expiry = 0
-	}
-	return &txn.Work{Writes: writes}
 }

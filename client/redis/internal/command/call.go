@@ -126,7 +126,6 @@ func (c *call) execute(cmd *Command) (err error) {
 	}
 	if cmd.Flags&Write != 0 {
 		c.effects = effectsOf(c.ctx)
-		c.requireWritable(c.db)
 	}
 	c.countsLookups = cmd.Flags&Write == 0
 	cmd.run(c)

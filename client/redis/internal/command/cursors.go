@@ -78,9 +78,6 @@ func cursorKey(cursor uint64) string {
 // own, because that of the command may be read-only.
 func (c *call) newCursor(key string) uint64 {
 	cursor, forgotten := c.store.cursors.add(key)
-	if check(c.store.CheckLevel(c.ctx)); !c.upgraded() {
-		return cursor
-	}
 	err := c.store.db.Update(c.ctx, func(ctx context.Context, tx *client.Txn) error {
 		for _, old := range forgotten {
 			if err := tx.Delete(ctx, cursorKey(old)); err != nil {

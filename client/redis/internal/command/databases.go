@@ -28,15 +28,7 @@ func (c *call) target(i int) encoding.DB {
 	if refusal != "" {
 		fail(refusal)
 	}
-	c.requireWritable(db)
 	return db
-}
-
-// requireWritable ends the command if the cluster cannot have keys in a database yet.
-func (c *call) requireWritable(db encoding.DB) {
-	if db != 0 {
-		c.requireUpgrade("databases other than 0")
-	}
 }
 
 // moveKey is RENAMENX into another database. The name keeps its shard.

@@ -72,19 +72,6 @@ func TestAMovedCollectionKeepsItsElementsAndItsExpiry(t *testing.T) {
 	}
 }
 
-func TestDatabasesWaitForTheUpgrade(t *testing.T) {
-	h := start(t)
-	finish := h.holdLevel()
-	const refusal = "ERR databases other than 0 need feature level 10*"
-	h.want("set k v", "OK")
-	h.want("move k 1", refusal)
-	h.want("copy k k db 1", refusal)
-	h.at(1).want("set k v", refusal)
-	h.at(1).want("exists k", "0")
-	finish()
-	h.want("move k 1", "1")
-}
-
 func TestACursorWorksAtEveryServer(t *testing.T) {
 	h := start(t)
 	for _, db := range []encoding.DB{0, 7} {

@@ -13,8 +13,6 @@ import (
 	"github.com/anodekv/anode/client/anodetest"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // harness is a store on a cluster of its own.
@@ -34,22 +32,14 @@ func start(t *testing.T) *harness {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { db.Close() })
-	h := &harness{Store: New(db), t: t}
-	for !h.Upgraded() {
-		h.must(h.CheckLevel(t.Context()))
-	}
-	return h
+	return &harness{Store: New(db), t: t}
 }
 
-// holdLevel makes the cluster look like one in the middle of an upgrade, until finish is called.
-func (h *harness) holdLevel() (finish func()) {
-	ask := h.level.ask
-	h.level.ask = func(context.Context) (wire.Level, error) { return feature.Users - 1, nil }
-	h.level.reached.Store(0)
-	return func() {
-		h.level.ask = ask
-		h.must(h.CheckLevel(h.t.Context()))
-	}
+// withoutIndexes stores sorted sets as releases without indexes did, until finish is called.
+func (h *harness) withoutIndexes() (finish func()) {
+	shape := h.shape
+	h.shape.run, h.shape.deleted = 1<<40, 1<<40
+	return func() { h.shape = shape }
 }
 
 func (h *harness) must(err error) {

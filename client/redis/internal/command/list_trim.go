@@ -32,7 +32,7 @@ func (l list) cut(end side, n int64) {
 }
 
 func (l list) canCut() bool {
-	return l.c.upgraded() && len(l.Dead(l.at(0), l.at(0))) <= encoding.MaxKeyBytes
+	return len(l.Dead(l.at(0), l.at(0))) <= encoding.MaxKeyBytes
 }
 
 // freeCut deletes the elements in a range that was cut off a list, and then the key of the range.

@@ -22,10 +22,6 @@ func TestTrimLeavesManyElementsToTheCleanUp(t *testing.T) {
 	h.run("del m c", "rpush l"+numbered("#", cut+1), "ltrim l 0 0", "lpop l")
 	h.must(cleaner.pass(t.Context()))
 	h.wantStored(0, 0)
-
-	h.holdLevel()
-	h.run("rpush l"+numbered("#", cut+1), "ltrim l 0 0")
-	h.wantStored(1, 1)
 }
 
 func TestTrimReplacesAHugeList(t *testing.T) {
@@ -38,14 +34,14 @@ func TestTrimReplacesAHugeList(t *testing.T) {
 	h.must(cleaner.pass(t.Context()))
 	h.wantStored(0, 0)
 
-	// Before the upgrade a list cannot be cut, so the rest is copied.
-	h.holdLevel()
+	// A list with a very long key cannot be cut, so the rest is copied.
 	const count = basicWrites/4 + 3
-	h.run("rpush l"+numbered("#", count), "expireat l 4000000000")
-	h.want("ltrim l 7 8", "OK")
+	l := as(4070)
+	h.run("rpush "+l+numbered("#", count), "expireat "+l+" 4000000000")
+	h.want("ltrim "+l+" 7 8", "OK")
 	h.wantStored(2, count+2)
 	h.must(cleaner.pass(t.Context()))
 	h.wantStored(1, 2)
-	h.want("lrange l 0 -1", "7 8")
-	h.want("expiretime l", "4000000000")
+	h.want("lrange "+l+" 0 -1", "7 8")
+	h.want("expiretime "+l, "4000000000")
 }

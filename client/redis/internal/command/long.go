@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/client/redis/internal/encoding"
-	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 // Long names are stored as stubs, see [encoding.Root.Abridge]. Scans, the index and hidden ranges
@@ -22,7 +21,6 @@ func (o *collection) atName(name string) string {
 func (o *collection) storeName(name string) string {
 	stored, stub := o.Abridge(name)
 	if stub {
-		o.c.requireLevel(feature.Sums, "fields and members that take more than 4 kB with their key")
 		o.put(encoding.AtWhole(stored), []byte(name))
 		o.Stubs = true
 	}

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -10,8 +9,6 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 func (h *harness) countStubs(root *encoding.Root) (n int64) {
@@ -93,15 +90,4 @@ func TestACopyAbridgesForItsOwnKey(t *testing.T) {
 	h.want("hget "+key+" "+name, "v")
 	h.want("copy "+key+" back", "1")
 	h.want("hget back "+name, "v")
-}
-
-func TestLongNamesWaitForTheirLevel(t *testing.T) {
-	h := start(t)
-	finish := h.holdLevel()
-	h.level.ask = func(context.Context) (wire.Level, error) { return feature.Sums - 1, nil }
-	h.want("sadd s "+as(4078), "1")
-	h.want("sismember s "+as(4079), "0")
-	h.want("sadd s "+as(4079), "ERR * need feature level 13 *")
-	finish()
-	h.want("sadd s "+as(4078)+" "+as(4079), "1")
 }

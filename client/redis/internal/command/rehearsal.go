@@ -119,7 +119,7 @@ func (c *call) rehearseOpen(key string, id encoding.ID) {
 
 // readListed reads the keys that a script has listed, because it will use them one by one.
 func (c *call) readListed(names []string) {
-	if !c.inScript || !c.upgraded() {
+	if !c.inScript {
 		return
 	}
 	keys := make([]string, min(len(names), maxListedKeys))

@@ -10,7 +10,6 @@ import (
 	"github.com/anodekv/anode/client/redis/internal/budget"
 	"github.com/anodekv/anode/client/redis/internal/encoding"
 	"github.com/anodekv/anode/client/redis/internal/resp"
-	"github.com/anodekv/anode/internal/client/link"
 )
 
 // Store runs the commands of one server. It is safe for concurrent use.
@@ -19,7 +18,6 @@ type Store struct {
 	Budget *budget.Budget
 
 	db      *client.Client
-	level   level
 	cursors *cursors
 	recent  recentLists
 	shape   indexShape // defaultShape, except in tests
@@ -31,9 +29,7 @@ type Store struct {
 
 // New returns a store. The client must have been opened with ReservedKeys.
 func New(db *client.Client) *Store {
-	s := &Store{db: db, cursors: newCursors(), shape: defaultShape}
-	s.level.ask = link.Client(db).Level
-	return s
+	return &Store{db: db, cursors: newCursors(), shape: defaultShape}
 }
 
 // Wait says that a blocking command has found nothing. The command has written the reply that it

@@ -64,9 +64,6 @@ func asStream(o *collection) *stream {
 
 // saveRoot writes the root.
 func (s *stream) saveRoot() {
-	if !s.stored {
-		s.c.requireUpgrade("streams")
-	}
 	s.changed = true
 	s.save()
 }

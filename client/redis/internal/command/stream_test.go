@@ -202,16 +202,6 @@ func TestAStringOfTheSDKIsNoStream(t *testing.T) {
 	h.want("type k", "string")
 }
 
-func TestStreamsWaitForTheUpgrade(t *testing.T) {
-	h := start(t)
-	finish := h.holdLevel()
-	h.want("xadd s 1-1 a b", "ERR streams need feature level*")
-	h.want("xgroup create s g 0 mkstream", "ERR streams need feature level*")
-	h.want("dbsize", "0")
-	finish()
-	h.want("xadd s 1-1 a b", "1-1")
-}
-
 func TestConsumersDoNotDisturbWatch(t *testing.T) {
 	h := start(t)
 	h.run("xadd s 1-1 a b", "xgroup create s g 0")

@@ -73,9 +73,6 @@ func startMetered(t *testing.T) *metered {
 		}
 		t.Cleanup(func() { db.Close() })
 		h := &harness{Store: New(db), t: t}
-		for !h.Upgraded() {
-			h.must(h.CheckLevel(t.Context()))
-		}
 		return h
 	}
 	m := &metered{harness: open(nil)}
@@ -189,7 +186,7 @@ func (m *metered) wantLargeRemovals(n, step int) {
 // The set has the stored form of 7e64ab8 at first.
 func testALargeOldSet(t *testing.T, n int) {
 	m := startMetered(t)
-	finish := m.holdLevel()
+	finish := m.withoutIndexes()
 	m.fill("large", n, 1)
 	finish()
 	m.tidyUp()

@@ -146,7 +146,7 @@ func (r sortedCommands) compare(redis *reference, n int) {
 func TestIndexedSetsReplyAsInRedis(t *testing.T) {
 	h, r := start(t), sortedCommands{rand.New(rand.NewPCG(3, uint64(*transactions))), strings.Clone}
 	h.shape = tinyShape
-	redis, finish := startRedis(h), h.holdLevel()
+	redis, finish := startRedis(h), h.withoutIndexes()
 	var most, shrunk, hidden int64
 	for n := 1; n <= *transactions/3; n++ {
 		r.compare(redis, n)
@@ -172,9 +172,8 @@ func TestIndexedSetsReplyAsInRedis(t *testing.T) {
 	}
 }
 
-// Servers of 7e64ab8 change a sorted set without its index. They can do so until the upgrade is
-// finished. Then they see a hash with the same ID, whose elements their clean-up keeps.
-func TestOldServersCannotChangeAnIndexedSet(t *testing.T) {
+// A stored sorted set without an index gets one, and keeps its ID, its members and its expiry.
+func TestAnOldSetGetsItsIndex(t *testing.T) {
 	h := start(t)
 	h.shape = tinyShape
 	asOld := func() string {
@@ -183,7 +182,7 @@ func TestOldServersCannotChangeAnIndexedSet(t *testing.T) {
 		count := binary.BigEndian.Uint64(value[12:])
 		return fmt.Sprintf("%c %t %x %s", value[3], 0 < count && count < 1<<48, value[4:12], value[28:])
 	}
-	finish := h.holdLevel()
+	finish := h.withoutIndexes()
 	h.run("zadd z"+numbered("# #", 100), "zremrangebyrank z 0 19", "expireat z 4000000000")
 	h.tidyUp()
 	h.wantStored(1, 160)

@@ -140,7 +140,7 @@ func (z sortedSet) removeMany(r ranks) {
 		fail(errDamaged)
 	case r.n == z.Count:
 		z.c.delete(z.key)
-	case !z.Index.Exists && !z.c.upgraded(), rs != nil && len(rs.List) >= maxRemovals, z.splitsTie(r.first), z.splitsTie(r.first + r.n):
+	case rs != nil && len(rs.List) >= maxRemovals, z.splitsTie(r.first), z.splitsTie(r.first + r.n):
 		z.deleteRange(z.ranked(r.first, r.n, false), r.first == 0)
 	default:
 		z.hide(r)

@@ -69,7 +69,7 @@ func (z sortedSet) saveIndex() {
 
 // lacksIndex reports whether a sorted set should get an index now.
 func (s *Store) lacksIndex(root *encoding.Root) bool {
-	return !root.Index.Exists && s.shape.needsIndex(root.Count) && s.Upgraded()
+	return !root.Index.Exists && s.shape.needsIndex(root.Count)
 }
 
 // treeUpdate changes the nodes of an index.

@@ -144,7 +144,12 @@ func (f *File) check() (m mistakes) {
 	if f.MemoryLimit != 0 {
 		inside(&m, "memory-limit", f.MemoryLimit, minMemory, maxMemory)
 	}
-	inside(&m, "feature-level", f.FeatureLevel, 0, int(feature.Newest))
+	if 0 < f.FeatureLevel && f.FeatureLevel < int(feature.Oldest) {
+		m.add("feature-level is %d, and shards serve only from level %d on: remove the line. Releases that lack this level cannot open the data afterwards",
+			f.FeatureLevel, feature.Oldest)
+	} else if f.FeatureLevel != 0 {
+		inside(&m, "feature-level", f.FeatureLevel, int(feature.Oldest), int(feature.Newest))
+	}
 	if f.Commit != admin.CommitTapir && f.Commit != admin.CommitLog {
 		m.add("commit is %q: choose %s or %s", f.Commit, admin.CommitTapir, admin.CommitLog)
 	}

@@ -151,20 +151,3 @@ func TestAResumedRestoreLeavesCompleteCollectionsAlone(t *testing.T) {
 		t.Errorf("%q, %+v: %v", got, counts, err)
 	}
 }
-
-func TestWhatNeedsTheLevelOfRedis(t *testing.T) {
-	const hash = rootMagic + "h" + someGeneration
-	for pair, want := range map[[2]string]bool{
-		{"\x00d\x00\x01a" + someGeneration, "a"}:         true,
-		{"\x00\xe1\x00\x01a", "v"}:                       true,
-		{"z", hash + "\x00\x00\x80\x00\x00\x00\x01\x01"}: true,
-		{"h", hash + "\x00\x00\x00\x00\x00\x00\x01\x01"}: false,
-		{Owners + "\x00\x01a" + someGeneration, "a"}:     false,
-		{element("x"), ""}:                               false,
-		{Escaped + "\x00\x00", "v"}:                      false,
-	} {
-		if needsRedisLevel(pair[0], []byte(pair[1])) != want {
-			t.Errorf("%q: want %v", pair, want)
-		}
-	}
-}

@@ -131,9 +131,6 @@ func (r *Restore) whole(ctx context.Context) error {
 // check refuses a whole restore that would mix two sets of data.
 func (r *Restore) check(ctx context.Context) (*gates, error) {
 	gates, err := readGates(ctx, r.DB, r.Timeout)
-	if err == nil {
-		err = r.checkLevel(gates.level)
-	}
 	if err == nil && !r.Resume && gates.wasClosed {
 		err = errUnfinished
 	}

@@ -23,28 +23,15 @@ const (
 	journalBytes = 64 << 20
 )
 
-// ability is something that needs a feature level.
-type ability struct {
-	level uint32
-	// can and cannot are parts of refusals.
-	can, cannot string
-}
-
-var (
-	changesOfMembers = ability{uint32(feature.Members), "members can change", "cannot change members"}
-	movesOfSlots     = ability{uint32(feature.Slots), "the number of shards can change", "cannot move keys between shards"}
-)
-
 // Passing is a refusal that may end by itself within seconds, as after the start of a node.
 type Passing struct{ error }
 
-// checkVersions refuses unless all nodes and shards have an ability. An old node and the setting
-// feature-level both keep the level low, so it names the cause and not the level.
-func (s State) checkVersions(f ability) error {
-	if len(f.outdated(s.Cluster)) > 0 {
-		return f.refusal(s.Cluster)
+// checkNodes refuses while a node runs an older version, starts, or gives no proper report.
+func (s State) checkNodes() error {
+	if len(outdated(s.Cluster)) > 0 {
+		return Outdated(s.Cluster)
 	}
-	var held, starting []string
+	var starting []string
 	for i := range s.Cluster.Nodes {
 		n := &s.Cluster.Nodes[i]
 		switch r := n.Report(); {
@@ -53,25 +40,19 @@ func (s State) checkVersions(f ability) error {
 			return Passing{printable.Errorf("node %s %w", n.Node, r.Err)}
 		case r.Starting:
 			starting = append(starting, n.Node)
-		case r.AllowedLevel < f.level:
-			held = append(held, n.Node)
 		}
 	}
-	switch {
-	case len(held) > 0:
-		return printable.Errorf("%s from feature level %d on, and the setting feature-level of %s allows less\n"+
-			"Hint: remove the setting, and restart one node after the other", f.can, f.level, nodeList(held))
-	case len(starting) > 0:
+	if len(starting) > 0 {
 		return Passing{printable.Errorf("%s still %s: try again when 'anode status' shows that all is ready", nodeList(starting),
 			overview.Plural(len(starting), "starts", "start"))}
 	}
-	return s.checkLevels(f)
+	return nil
 }
 
-// outdated returns the nodes that run a version without the feature.
-func (f ability) outdated(c *overview.Cluster) (nodes []string) {
+// outdated returns the nodes that run a version without the oldest feature level that serves.
+func outdated(c *overview.Cluster) (nodes []string) {
 	for i := range c.Nodes {
-		if r := c.Nodes[i].Report(); errors.Is(r.Err, client.ErrOldVersion) || r.Err == nil && !r.Starting && r.Level < f.level {
+		if r := c.Nodes[i].Report(); errors.Is(r.Err, client.ErrOldVersion) || r.Err == nil && !r.Starting && r.Level < uint32(feature.Oldest) {
 			nodes = append(nodes, c.Nodes[i].Node)
 		}
 	}
@@ -79,41 +60,13 @@ func (f ability) outdated(c *overview.Cluster) (nodes []string) {
 }
 
 // Outdated is the refusal because some nodes run an earlier version.
-func Outdated(c *overview.Cluster) error { return changesOfMembers.refusal(c) }
-
-func (f ability) refusal(c *overview.Cluster) error {
-	nodes := f.outdated(c)
+func Outdated(c *overview.Cluster) error {
+	nodes := outdated(c)
 	if len(nodes) == 0 {
 		nodes = []string{"a node"}
 	}
-	return printable.Errorf("%s %s an older version of anode, which %s\nHint: upgrade all nodes, one after the other",
-		nodeList(nodes), overview.Plural(len(nodes), "runs", "run"), f.cannot)
-}
-
-// checkLevels refuses while a shard is below the level, although all nodes that answer allow it.
-func (s State) checkLevels(f ability) error {
-	var low []uint32
-	var missing []string
-	for g := range s.Cluster.Shards {
-		one := &s.Cluster.Shards[g]
-		if r := one.Report(); r == nil || r.Level >= f.level || s.forms(one.Shard) {
-			continue
-		}
-		low = append(low, one.Shard)
-		for _, r := range one.Replicas {
-			if !r.TakesPart() && !slices.Contains(missing, r.Node) {
-				missing = append(missing, r.Node)
-			}
-		}
-	}
-	switch {
-	case len(low) == 0:
-		return nil
-	case len(missing) > 0:
-		return Passing{printable.Errorf("%s from feature level %d on, which %s cannot reach without %s\nHint: start %[4]s with this "+
-			"version of anode; in place of a dead machine, start another one with its name and an empty data directory", f.can, f.level, overview.ShardList(low), nodeList(missing))}
-	}
-	return Passing{printable.Errorf("%s from feature level %d on, and the level of %s has not risen yet: try again in a moment", f.can, f.level, overview.ShardList(low))}
+	return printable.Errorf("%s %s an older version of anode\nHint: upgrade all nodes; see docs/upgrading.md",
+		nodeList(nodes), overview.Plural(len(nodes), "runs", "run"))
 }
 
 // checkMoves refuses a plan with a step that cannot be taken, or that would leave a shard with a

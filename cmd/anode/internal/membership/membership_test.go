@@ -11,6 +11,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/status"
@@ -87,7 +88,7 @@ func (w *world) state() State {
 }
 
 func (w *world) report(name string) *status.Node {
-	n := &status.Node{Name: name, Durability: "async", Level: movesOfSlots.level, AllowedLevel: movesOfSlots.level, MemoryLimit: 8 << 30, DiskFree: 1 << 40,
+	n := &status.Node{Name: name, Durability: "async", Level: uint32(feature.Newest), AllowedLevel: uint32(feature.Newest), MemoryLimit: 8 << 30, DiskFree: 1 << 40,
 		Plan: w.Plan.Counter, Drained: w.Plan.Drained, RingFree: -1, Shares: w.shares()}
 	for fact := range w.Live() {
 		if !slices.Contains(fact.Members, name) {
@@ -111,12 +112,6 @@ func request(action Action, nodes string) Request {
 }
 
 func replicas(n int) Request { return Request{Action: Rebalance, Replicas: n} }
-
-func atLevel8(r *client.NodeStatus) {
-	for i := range r.Replicas {
-		r.Replicas[i].Level = 8
-	}
-}
 
 // manyShards returns a world whose directory fits into a frame with three replicas, but not with
 // five.
@@ -160,14 +155,11 @@ func refusals() map[string]answerCase {
 			"d has too little memory for shards 0-1: its data would take 300 MB, and there is room for"},
 		"no disk": {newWorld("abcd", "abc").reports("d", func(r *client.NodeStatus) { r.DiskFree = 200e6 }), request(Drain, "a"),
 			"d has too little disk for shard 0: checkpoints and journals would take 367 MB, and 200 MB are free"},
-		"an old node holds the level back": {newWorld("abcd", "abc").reports("ab", atLevel8).reports("c", func(r *client.NodeStatus) { r.Level, r.AllowedLevel = 0, 0 }),
+		"an old node": {newWorld("abcd", "abc").reports("c", func(r *client.NodeStatus) { r.Level = uint32(feature.Oldest - 1) }),
 			request(Drain, "a"), "c runs an older version of anode"},
 		"a node that reports nothing": {newWorld("abcd", "abc").reports("d", func(r *client.NodeStatus) { *r = client.NodeStatus{Err: client.ErrOldVersion} }),
 			replicas(0), "d runs an older version of anode"},
-		"the setting holds it back": {newWorld("abcd", "abc").reports("ab", atLevel8).reports("c", func(r *client.NodeStatus) { r.AllowedLevel = 8 }),
-			request(Drain, "a"), "the setting feature-level of c allows less"},
-		"a dead node holds it back":  {newWorld("abcd", "abc").reports("ab", atLevel8).down("c"), request(Remove, "c"), "shard 0 cannot reach without c"},
-		"the level is about to rise": {newWorld("abcd", "abc").reports("abc", atLevel8), request(Drain, "a"), "has not risen yet"},
+		"a node starts": {newWorld("abcd", "abc").reports("d", func(r *client.NodeStatus) { r.Starting = true }), request(Drain, "a"), "d still starts"},
 	}
 }
 
@@ -190,9 +182,9 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("%s:%s", name, why)
 		}
 	}
-	c := refusals()["the level is about to rise"]
+	c := refusals()["a node starts"]
 	if _, err := Propose(c.world.state(), c.request); !errors.As(err, new(Passing)) {
-		t.Errorf("the command would not wait for the level: %v", err)
+		t.Errorf("the command would not wait for the node: %v", err)
 	}
 }
 

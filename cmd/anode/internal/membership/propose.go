@@ -69,10 +69,8 @@ type Proposal struct {
 	// Resharding is nil unless the action is a rebalance, and slots have to move.
 	Resharding *Resharding `json:"resharding,omitempty"`
 	// SuggestedShards is the number that fits the nodes, if that is known.
-	SuggestedShards int `json:"suggested_shards,omitempty"`
-	// OldClients counts the recent clients that would fail after the resharding.
-	OldClients int      `json:"old_clients,omitempty"`
-	Warnings   []string `json:"warnings,omitempty"`
+	SuggestedShards int      `json:"suggested_shards,omitempty"`
+	Warnings        []string `json:"warnings,omitempty"`
 	// New: the cluster does not have this plan yet.
 	New bool `json:"new"`
 
@@ -125,7 +123,7 @@ func Propose(s State, q Request) (*Proposal, error) {
 			p.New = len(p.Plan.Drained) < len(d.Plan.Drained)
 			return p, nil
 		}
-		if err := s.checkVersions(changesOfMembers); err != nil {
+		if err := s.checkNodes(); err != nil {
 			return nil, err
 		}
 		p.Plan.Drained = slices.Concat(p.Plan.Drained, except(p.Nodes, p.Plan.Drained))

@@ -127,7 +127,6 @@ func (p *Proposal) noteSlots(s State, q Request, next *directory.Directory) {
 	if added := len(p.Plan.Slots); added > len(next.Shards) {
 		p.Notes = append(p.Notes, fmt.Sprintf("nodes and clients must reach the %d ports after each node's own, by UDP and TCP", added))
 	}
-	p.warnOfOldClients(s)
 }
 
 // suggestMore names a plan that gives replicas to the nodes without one, and that is not refused.
@@ -151,20 +150,6 @@ func (s State) cores(drained []string) (sum int) {
 		sum += s.Cluster.Node(name).Report().Cores
 	}
 	return sum
-}
-
-// warnOfOldClients names the clients that cannot follow slots. Several nodes can see the same one,
-// so their number is a lower bound.
-func (p *Proposal) warnOfOldClients(s State) {
-	var hosts []string
-	for i := range s.Cluster.Nodes {
-		r := s.Cluster.Nodes[i].Report()
-		p.OldClients, hosts = max(p.OldClients, r.OldClients), append(hosts, except(r.OldHosts, hosts)...)
-	}
-	if n := p.OldClients; n > 0 {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("%d %s too old to follow keys to other shards, and will get errors: rebuild the programs "+
-			"and upgrade the Redis servers on %s first", n, overview.Plural(n, "client of the last minute is", "clients of the last minute are"), nodeList(hosts)))
-	}
 }
 
 // Unreachable returns an error if a shard has removed itself just before it heard that the plan

@@ -30,7 +30,7 @@ func (s State) checkSlots(p *Proposal) error {
 	if p.Resharding == nil || SameSlots(&p.Plan, &s.Directory.Plan) {
 		return nil
 	}
-	if err := s.checkVersions(movesOfSlots); err != nil {
+	if err := s.checkNodes(); err != nil {
 		return err
 	}
 	var closed []uint32

@@ -67,8 +67,7 @@ func TestRefusalsOfShards(t *testing.T) {
 	high := oneShard(nil)
 	high.Nodes[2].Port = 65530
 	for name, c := range map[string]answerCase{
-		"an old node":    {oneShard(func(r *client.NodeStatus) { r.Level = 11 }), shards(2), "c runs an older version of anode, which cannot move keys"},
-		"the setting":    {oneShard(func(r *client.NodeStatus) { r.AllowedLevel = 11 }), shards(2), "from feature level 12 on, and the setting feature-level of c"},
+		"an old node":    {oneShard(func(r *client.NodeStatus) { r.Level = 11 }), shards(2), "c runs an older version of anode"},
 		"a node is down": {oneShard(nil).down("c"), shards(2), "or start c"},
 		"no quorum":      {newWorld("abcde", "abc", "cde").down("de"), shards(1), "shard 1 does not serve, so slots cannot move"},
 		"it cannot form": {forming().down("d"), request(Remove, "d"), "start another one with its name"},
@@ -104,8 +103,6 @@ func TestProposalsOfShards(t *testing.T) {
 		"nothing is left": {emptied().remove(1), request(Remove, "d"), "plan: remove d from the cluster"},
 		"a shard forms":   {forming(), shards(3), "go from 1 to 3 shards"},
 		"drain meanwhile": {forming(), request(Drain, "d"), "change the members of 1 shard"},
-		"old clients": {oneShard(func(r *client.NodeStatus) { r.OldClients, r.OldHosts = 2, []string{"10.0.0.9"} }), shards(2),
-			"warning: 2 clients of the last minute are too old"},
 	} {
 		if why := c.wrong(false); why != "" {
 			t.Errorf("%s:%s", name, why)

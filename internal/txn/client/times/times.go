@@ -217,10 +217,6 @@ const (
 	// takes.
 	FoundingAfter = 250 * millisecond
 	FoundingEvery = second
-	// A new shard leaves the first feature level when all of its members take part. A call that
-	// needs a higher one asks again after pauses from FirstLevelPause to LongestLevelPause.
-	FirstLevelPause   = 10 * millisecond
-	LongestLevelPause = 250 * millisecond
 )
 
 // Watches.

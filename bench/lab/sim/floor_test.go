@@ -10,16 +10,10 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// Situations of runs in which shards roll back.
-const (
-	coldWaited      = "cold start that waited for a missing host"
-	rolledBack      = "group that rolled back"
-	rolledBackTwice = "rollback that split another transaction"
-)
+// coldWaited is a situation of a blackout.
+const coldWaited = "cold start that waited for a missing host"
 
 const (
-	// beforeDisks is the last feature level at which shards commit before the votes are on disk.
-	beforeDisks = feature.Disks - 1
 	// blackoutAfter is how long the cluster runs before the power fails.
 	blackoutAfter = wire.Second
 	// blackoutBound is the greatest age of an acknowledged write that the power cut may take. The
@@ -41,67 +35,34 @@ type blackout struct {
 	missing *host
 }
 
-// All hosts of a release whose votes do not wait for disks lose power at once, and each shard
-// another part of its last moment. The shards roll back, and no transaction is lost in part.
-func TestSlowRollback(t *testing.T) {
-	met := map[string]int{}
-	wanted := []string{coldStart, coldWithout, coldMerged, rolledBack}
-	missing := func() bool { return slices.ContainsFunc(wanted, func(name string) bool { return met[name] == 0 }) }
-	for seed := int64(1); seed <= rollbackSeeds && missing(); seed++ {
-		report, err := runRollback(seed)
+// All hosts lose power while their logs are below the floor, and come back with this version. The
+// groups raise their levels and serve, also without one of the hosts, and also if the power fails
+// again in the middle of that.
+func TestSlowAStartBelowTheFloor(t *testing.T) {
+	without := 0
+	for seed := int64(1); seed <= blackoutSeeds; seed++ {
+		report, err := runBlackout(seed)
 		if err != nil {
-			t.Errorf("%v", err)
+			t.Error(err)
 		}
-		for name, n := range report.Situations {
-			met[name] += n
-		}
+		without += report.Situations[coldWithout]
 	}
-	for _, name := range wanted {
-		if met[name] == 0 {
-			t.Errorf("never met: %s", name)
-		}
+	if without == 0 {
+		t.Errorf("never met: %s", coldWithout)
 	}
 }
 
-// rollbackSeeds bounds the runs. The test ends when it has met all situations.
-const rollbackSeeds = 200
+// blackoutSeeds is enough for each level below the floor.
+const blackoutSeeds = int64(feature.Oldest - 1)
 
-func runRollback(seed int64) (Report, error) {
+func runBlackout(seed int64) (Report, error) {
 	return guarded(seed, func() (Report, error) {
 		p := &blackout{simulation: newPlanned(seed, false, Cut{}, func(p *Plan) {
-			p.Groups, p.Journal, p.AwaitSync, p.OnlyLevel = min(max(p.Groups, 2), 3), true, false, beforeDisks
+			p.Groups, p.Journal, p.AwaitSync = min(max(p.Groups, 2), 3), true, false
+			p.storedLevel = feature.First + wire.Level(seed%blackoutSeeds)
 		})}
 		return p.finish(p.play())
 	})
-}
-
-// The power fails when three of five hosts are upgraded. Group 0 has only these, and must still
-// roll back what the others have lost.
-func TestSlowPowerCutDuringAnUpgrade(t *testing.T) {
-	for seed := int64(1); seed <= rollbackSeeds; seed++ {
-		if rolledBack, err := runUpgrade(seed); err != nil {
-			t.Fatal(err)
-		} else if rolledBack {
-			return
-		}
-	}
-	t.Error("the upgraded group has never rolled back")
-}
-
-func runUpgrade(seed int64) (rolledBack bool, err error) {
-	_, err = guarded(seed, func() (Report, error) {
-		p := &blackout{simulation: newPlanned(seed, false, Cut{}, func(p *Plan) {
-			p.Hosts, p.Groups, p.Replicas, p.upgraded = 5, 3, 3, 3
-			p.Journal, p.AwaitSync, p.OnlyLevel = true, false, beforeDisks
-		})}
-		err := p.play()
-		if err == nil {
-			state := p.c.groups[0][0].engine.Participant()
-			rolledBack = state.Level() > beforeDisks && state.Stats().RolledBack > 0
-		}
-		return p.finish(err)
-	})
-	return rolledBack, err
 }
 
 func (p *blackout) play() error {
@@ -134,7 +95,6 @@ func (p *blackout) play() error {
 	if err := p.c.contradictions(); err != nil {
 		return err
 	}
-	p.countRollbacks()
 	p.forgive()
 	return p.judge()
 }
@@ -210,7 +170,8 @@ func (p *blackout) cutPower(late *host) {
 	}
 }
 
-// serves reports whether each group has a leader in a new generation that has rolled back.
+// serves reports whether each group has a leader in a new generation that has rolled back, and
+// has reached the floor.
 func (p *blackout) serves() bool {
 	for g, group := range p.c.groups {
 		serving := false
@@ -218,7 +179,7 @@ func (p *blackout) serves() bool {
 			if s.engine != nil {
 				now := s.engine.State()
 				serving = serving || now.Role.Serving && now.Epoch > p.before[g] &&
-					!s.engine.Participant().RollbackDue()
+					!s.engine.Participant().RollbackDue() && s.engine.Participant().Level() >= feature.Oldest
 			}
 		}
 		if !serving {
@@ -235,19 +196,6 @@ func (p *blackout) countMerged() {
 			if s.engine != nil {
 				p.c.situations[coldMerged] += int(s.engine.State().Merged)
 			}
-		}
-	}
-}
-
-func (p *blackout) countRollbacks() {
-	for _, group := range p.c.groups {
-		state := group[0].engine.Participant()
-		p.c.situations[coldStart]++
-		if state.Stats().RolledBack > 0 {
-			p.c.situations[rolledBack]++
-		}
-		if state.Ending() != nil && len(state.Ending().Cuts) > 3 {
-			p.c.situations[rolledBackTwice]++
 		}
 	}
 }
