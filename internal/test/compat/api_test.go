@@ -23,13 +23,12 @@ func TestGoAPI(t *testing.T) {
 	if os.Getenv("APIDIFF") == "" {
 		t.Fatal("APIDIFF does not name the program apidiff: run `make compat`")
 	}
-	last := releases[len(releases)-1]
 	for _, dir := range publicPackages {
-		changes, err := output(".", os.Getenv("APIDIFF"), "-incompatible", exportAPI(t, last.build(t), dir), exportAPI(t, current(t), dir))
+		changes, err := output(".", os.Getenv("APIDIFF"), "-incompatible", exportAPI(t, released(t), dir), exportAPI(t, current(t), dir))
 		if err != nil {
 			t.Fatal(err)
 		}
-		last.report(t, breaks(strings.ReplaceAll(changes, "- ", "- "+dir+".")))
+		report(t, breaks(strings.ReplaceAll(changes, "- ", "- "+dir+".")))
 	}
 }
 

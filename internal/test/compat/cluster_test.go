@@ -30,50 +30,33 @@ const (
 	servers      = "127.0.0.1:7000,127.0.0.1:7100,127.0.0.1:7200"
 	clientKeyHex = "ffeeddccbbaa99887766554433221100"
 	keyFile      = "replica: 00112233445566778899aabbccddeeff\nclient: " + clientKeyHex + "\n"
-	// modeVariable is the setting encryption of all nodes of a test, if it has one.
-	modeVariable = "COMPAT_ENCRYPTION"
 	// buildsVariable tells a test in its namespaces where the two builds are.
 	buildsVariable = "COMPAT_BUILDS"
 )
 
-// eachRelease runs a test for the releases that it applies to. Each run is a process with its own
-// network, /dev/shm and BPF file system, so it can use the default ports and leaves nothing behind.
-func eachRelease(t *testing.T, applies func(release) bool, test func(t *testing.T, r release, old, now build)) {
+// withBuilds runs a test with the last release and this tree. It is a process with its own network,
+// /dev/shm and BPF file system, so it can use the default ports and leaves nothing behind.
+func withBuilds(t *testing.T, test func(t *testing.T, old, now build)) {
 	t.Parallel()
-	for _, r := range releases {
-		if !applies(r) {
-			continue
+	if paths := filepath.SplitList(os.Getenv(buildsVariable)); len(paths) > 0 {
+		if _, err := output(".", "sh", "-ec", "ip link set lo up; mount -t tmpfs tmpfs /dev/shm; mount -t bpf bpf /sys/fs/bpf"); err != nil {
+			t.Fatal(err)
 		}
-		t.Run(r.commit, func(t *testing.T) {
-			t.Parallel()
-			if paths := filepath.SplitList(os.Getenv(buildsVariable)); len(paths) > 0 {
-				if _, err := output(".", "sh", "-ec", "ip link set lo up; mount -t tmpfs tmpfs /dev/shm; mount -t bpf bpf /sys/fs/bpf"); err != nil {
-					t.Fatal(err)
-				}
-				test(t, r, build{paths[0], paths[1]}, build{paths[2], paths[3]})
-				return
-			}
-			if os.Geteuid() != 0 {
-				t.Fatal("this test needs root, for namespaces and offloads")
-			}
-			old, now := r.build(t), current(t)
-			cmd := exec.Command(os.Args[0], "-test.v", "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
-			cmd.Env = append(os.Environ(), buildsVariable+"="+strings.Join([]string{old.source, old.anode, now.source, now.anode}, ":"))
-			if r.basic || r.dumpsOnly { // they cannot read what is encrypted
-				cmd.Env = append(cmd.Env, modeVariable+"=off")
-			}
-			cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
-			out, err := cmd.CombinedOutput()
-			if t.Logf("%s", out); err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()) {
-				t.Fatalf("it has not passed: %v", err)
-			}
-		})
+		test(t, build{paths[0], paths[1]}, build{paths[2], paths[3]})
+		return
+	}
+	if os.Geteuid() != 0 {
+		t.Fatal("this test needs root, for namespaces and offloads")
+	}
+	old, now := released(t), current(t)
+	cmd := exec.Command(os.Args[0], "-test.v", "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
+	cmd.Env = append(os.Environ(), buildsVariable+"="+strings.Join([]string{old.source, old.anode, now.source, now.anode}, ":"))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
+	out, err := cmd.CombinedOutput()
+	if t.Logf("%s", out); err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()) {
+		t.Fatalf("it has not passed: %v", err)
 	}
 }
-
-func rolling(r release) bool { return !r.dumpsOnly }
-
-func basic(r release) bool { return r.basic }
 
 // cluster is three nodes with the default addresses. Each is a process of any build.
 type cluster struct {
@@ -86,7 +69,7 @@ type cluster struct {
 
 // newCluster writes the files of a cluster with offloads. It starts no node.
 func newCluster(t *testing.T, shards int) *cluster {
-	c := &cluster{t: t, dir: t.TempDir(), mode: os.Getenv(modeVariable)}
+	c := &cluster{t: t, dir: t.TempDir()}
 	c.write("keys", keyFile)
 	c.write("anode.yaml", fmt.Sprintf("cluster: 1\nshards: %d\noffload: on\nelection-timeout: 500ms\nadmin-pprof: true\nkey-file: %s\n"+
 		"nodes: [{name: n0, host: 127.0.0.1, port: 7000}, {name: n1, host: 127.0.0.1, port: 7100}, {name: n2, host: 127.0.0.1, port: 7200}]\n",

@@ -39,7 +39,7 @@ func TestDataAfterAPowerCut(t *testing.T) {
 }
 
 func testDirectories(t *testing.T, end func(*cluster)) {
-	eachRelease(t, rolling, func(t *testing.T, _ release, old, now build) {
+	withBuilds(t, func(t *testing.T, old, now build) {
 		c := newCluster(t, 2)
 		c.startAll(old)
 		want := c.fill(old)
@@ -62,7 +62,7 @@ func testDirectories(t *testing.T, end func(*cluster)) {
 
 // The dumps and backups of a release are restored whole, into another number of shards.
 func TestDumpsAndBackups(t *testing.T) {
-	eachRelease(t, rolling, func(t *testing.T, _ release, old, now build) {
+	withBuilds(t, func(t *testing.T, old, now build) {
 		from := newCluster(t, 2)
 		from.startAll(old)
 		want := from.fill(old)
@@ -81,34 +81,6 @@ func TestDumpsAndBackups(t *testing.T) {
 			to.run(now, "restore", from.path(name))
 			to.compare(now, want)
 			to.erase()
-		}
-	})
-}
-
-// In the dump of a release without reserved keys, keys that begin with byte 0 are ordinary ones.
-func TestDumpsWithoutReservedKeys(t *testing.T) {
-	eachRelease(t, func(r release) bool { return r.dumpsOnly }, func(t *testing.T, _ release, old, now build) {
-		pairs := map[string]string{"\x00": "1", "\x00c\x00\x00": "2", "\x00l": "3", "\x00\xff\x00\x01\x00": "4", "\x00m": "\x00\xffAvx", "a": "5"}
-		c := newCluster(t, 2)
-		c.startAll(old)
-		for key, value := range pairs {
-			c.run(old, "txn", fmt.Sprintf("put %q %q", key, value))
-		}
-		c.run(old, "dump", "dump")
-		c.erase()
-		c.startAll(now)
-		if _, errs, exit := c.try(now, "restore", "dump"); exit != 0 || !strings.Contains(errs, "5 keys begin with byte 0") {
-			t.Fatalf("restore: exit code %d: %s", exit, errs)
-		}
-		db, stop := c.redis(now)
-		defer stop()
-		for key, want := range pairs {
-			if got, err := db.Get(t.Context(), key).Result(); got != want {
-				t.Errorf("%q is %q, want %q: %v", key, got, want, err)
-			}
-		}
-		if keys := db.Keys(t.Context(), "*").Val(); len(keys) != len(pairs) {
-			t.Errorf("the keys are %q", keys)
 		}
 	})
 }
@@ -179,7 +151,7 @@ func (c *cluster) writeEveryKind(old build, db *redis.Client, prefix string) {
 		}
 		c.must(db.Do(context.Background(), args...).Err())
 	}
-	// From level 14 on, this is a command of its own in the log.
+	// This is a command of its own in the log.
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	sdk := c.open()

@@ -15,7 +15,7 @@ import (
 // Programs of both builds wait for one lock, and the nodes are upgraded meanwhile. The lock passes
 // between all pairs of builds, in order. Both name the same leader, and no key stays.
 func TestLocksOfBothBuilds(t *testing.T) {
-	eachRelease(t, func(r release) bool { return r.locks }, func(t *testing.T, _ release, old, now build) {
+	withBuilds(t, func(t *testing.T, old, now build) {
 		const names = "abcde"
 		c := newCluster(t, 2)
 		earlier, later := c.candidate(old, "earlier"), c.candidate(now, "later")

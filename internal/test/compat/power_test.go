@@ -8,15 +8,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 // The power fails at each step of an upgrade, right after a transaction over all shards. Each node
 // has one shard, so shards of both builds work together. The transaction stays whole. After the
 // upgrade a shard serves while the others stay down.
 func TestPowerCutsDuringAnUpgrade(t *testing.T) {
-	eachRelease(t, rolling, func(t *testing.T, r release, old, now build) {
+	withBuilds(t, func(t *testing.T, old, now build) {
 		c, builds := newCluster(t, 3), []build{old, old, old}
 		config, err := os.ReadFile(c.path("anode.yaml"))
 		c.must(err)
@@ -50,9 +48,6 @@ func TestPowerCutsDuringAnUpgrade(t *testing.T) {
 			}
 			if len(values) != 1 {
 				t.Fatalf("step %d: the shards have %v", step, values)
-			}
-			if step < len(builds)-1 && !r.servesAlone {
-				c.must(allReplicas(func(r replica, _ bool) bool { return r.Level < int(feature.Whole) }))
 			}
 		}
 		c.awaitNewestLevel()

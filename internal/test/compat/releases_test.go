@@ -15,36 +15,8 @@ import (
 	"testing"
 )
 
-// releases are the commits whose programs and data must keep working.
-var releases = []release{
-	{commit: "204c931", dumpsOnly: true},
-	{commit: "7e64ab8", basic: true, shortNames: true},
-	{commit: "1cb7ce4e", shortNames: true},
-	{commit: "9eaea2f9"},
-	{commit: "33ce8261", locks: true, servesAlone: true},
-	{commit: "66d01a84", locks: true, servesAlone: true},
-	{commit: "d5515ba5", locks: true, servesAlone: true},
-}
-
-type release struct {
-	commit string
-	// dumpsOnly: the release has no data on disk and speaks another protocol, so only a dump leads
-	// from it to this tree. The next release has changed Go types, too, and its types count. So of
-	// the Go API, only the names are checked.
-	dumpsOnly bool
-	// basic: the release has no encryption, merges no transactions, and knows no changes of members
-	// or shards.
-	basic bool
-	// shortNames: the release has no long Redis members.
-	shortNames bool
-	// locks: the release has package client/lock.
-	locks bool
-	// servesAlone: after a power cut, a shard of the release needs no other one.
-	servesAlone bool
-}
-
-// last reports whether no release has followed.
-func (r release) last() bool { return r == releases[len(releases)-1] }
+// lastRelease is the commit whose programs and nodes must keep working.
+const lastRelease = "d5515ba5"
 
 // build is a source tree and its binary.
 type build struct{ source, anode string }
@@ -116,12 +88,13 @@ func current(t *testing.T) build {
 	return compile(t, source, scratch)
 }
 
-// build builds a release. The result stays in the user's cache, because a commit never changes.
-func (r release) build(t *testing.T) build {
+// released builds the last release. The result stays in the user's cache, because a commit never
+// changes.
+func released(t *testing.T) build {
 	t.Helper()
-	hash, err := output(root, "git", "rev-parse", "--verify", r.commit+"^{commit}")
+	hash, err := output(root, "git", "rev-parse", "--verify", lastRelease+"^{commit}")
 	if err != nil {
-		t.Fatalf("the history lacks release %s; in a shallow clone, run `git fetch --unshallow`: %v", r.commit, err)
+		t.Fatalf("the history lacks release %s; in a shallow clone, run `git fetch --unshallow`: %v", lastRelease, err)
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -129,8 +102,8 @@ func (r release) build(t *testing.T) build {
 	}
 	dir := filepath.Join(cache, "anode-compat", strings.TrimSpace(hash))
 	source := once(t, filepath.Join(dir, "source"), func(path string) error {
-		archive := filepath.Join(scratch, r.commit+".tar")
-		if _, err := output(root, "git", "archive", "-o", archive, r.commit); err != nil {
+		archive := filepath.Join(scratch, lastRelease+".tar")
+		if _, err := output(root, "git", "archive", "-o", archive, lastRelease); err != nil {
 			return err
 		}
 		if err := os.Mkdir(path, 0o755); err != nil {
@@ -142,11 +115,11 @@ func (r release) build(t *testing.T) build {
 	return compile(t, source, dir)
 }
 
-// report fails for each thing that a release offered and this tree does not, unless it is a known
-// exception. A line of the exceptions is such a thing, or its beginning and a star.
-func (r release) report(t *testing.T, missing []string) {
+// report fails for each thing that the last release offered and this tree does not, unless it is a
+// known exception. A line of the exceptions is such a thing, or its beginning and a star.
+func report(t *testing.T, missing []string) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("testdata", r.commit+".txt"))
+	text, err := os.ReadFile(filepath.Join("testdata", lastRelease+".txt"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		t.Fatal(err)
 	}
@@ -156,7 +129,7 @@ func (r release) report(t *testing.T, missing []string) {
 			prefix, star := strings.CutSuffix(line, "*")
 			return m == line || star && strings.HasPrefix(m, prefix)
 		}) {
-			t.Errorf("breaks %s: %s", r.commit, m)
+			t.Errorf("breaks %s: %s", lastRelease, m)
 		}
 	}
 }

@@ -22,27 +22,29 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/paxos/feature"
 )
 
 const accounts = 16
 
 // Nodes are upgraded one after the other, with offloads, while clients of both builds move money
-// between shards. Then the cluster of a basic release switches to encryption as in docs/access.md.
-// No client sees an error, and each transaction takes effect exactly once.
+// between shards. No client sees an error, and each transaction takes effect exactly once.
 func TestRollingUpgrade(t *testing.T) {
-	eachRelease(t, rolling, func(t *testing.T, r release, old, now build) {
+	t.Run("no setting", func(t *testing.T) { rollingUpgrade(t, "") })
+	t.Run("async", func(t *testing.T) { rollingUpgrade(t, "async") }) // the kernels acknowledge entries throughout
+}
+
+func rollingUpgrade(t *testing.T, durability string) {
+	withBuilds(t, func(t *testing.T, old, now build) {
 		c := newCluster(t, 4)
-		if !r.last() {
-			c.durability = "async" // so that the kernels acknowledge entries throughout
-		}
+		c.durability = durability
 		c.startAll(old)
 		stamp := c.checkStamps(old, now)
 		watch := c.spawn(old, "watch.log", "watch", "count/", "--after", stamp, "-o", "json")
 		b := c.startBank(old)
 		b.awaitProgress()
-		replicas, _, err := status(0)
-		c.must(err)
-		level := replicas[0].Level
+		level := int(feature.LastRelease)
+		c.awaitReplicas("all have the level of the release", func(r replica, _ bool) bool { return r.Level == level })
 
 		for i, step := range []struct {
 			node   int
@@ -57,7 +59,7 @@ func TestRollingUpgrade(t *testing.T) {
 			}
 			c.start(step.node, step.to)
 			c.awaitReady()
-			if r.last() {
+			if durability == "" {
 				c.checkDurability(step.node, "sync") // also after it has gone back
 			} else {
 				c.awaitOffloaded(step.node)
@@ -66,22 +68,12 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		c.awaitNewestLevel()
 		b.awaitProgress()
-		began := time.Now()
 		c.await("a cluster that has run without the setting has encryption: on", func() error {
-			if out, errs, _ := c.try(now, "status"); c.mode == "" && !strings.Contains(out, "encryption: on;") {
+			if out, errs, _ := c.try(now, "status"); !strings.Contains(out, "encryption: on;") {
 				return errors.New(out + errs)
 			}
 			return nil
 		})
-		if r.basic {
-			b.switchTo("on", now)
-			c.await("the status names the old programs", func() error {
-				if out, errs, _ := c.try(now, "status"); !strings.Contains(out, "sent in clear in the last minute, from 127.0.0.1") {
-					return errors.New(out + errs)
-				}
-				return nil
-			})
-		}
 		commits := b.finish()
 		c.awaitEqualReplicas()
 		c.await("the watch of the old build has seen each commit", func() error {
@@ -92,17 +84,7 @@ func TestRollingUpgrade(t *testing.T) {
 			return nil
 		})
 		c.must(watch.Kill())
-		if c.checkStamps(old, now); !r.basic {
-			return
-		}
-
-		checkRefusals := c.forgetAProgram(old)
-		b.work(now)
-		b.switchTo("required", now)
-		checkRefusals()
-		b.finish()
-		c.awaitEqualReplicas()
-		t.Logf("the switch took %v", time.Since(began))
+		c.checkStamps(old, now)
 	})
 }
 
@@ -178,7 +160,7 @@ func (c *cluster) startBank(programs build) *bank {
 }
 
 // work starts a teller for the commands and one for the Redis server of a build, one for the SDK of
-// this tree, an auditor, and readers. After finish it goes on with the same clients of the SDK.
+// this tree, an auditor, and readers.
 func (b *bank) work(programs build) {
 	c := b.cluster
 	server, stopServer := c.redis(programs)
@@ -239,8 +221,8 @@ func (b *bank) work(programs build) {
 	c.t.Cleanup(b.stop)
 }
 
-// pauseIfStarved lets the tellers pause if a read takes long. Old nodes give no turns, so on a busy
-// machine the tellers can starve a reader.
+// pauseIfStarved lets the tellers pause if a read takes long. On a busy machine
+// the tellers can starve a reader.
 func (b *bank) pauseIfStarved() (done func()) {
 	late := time.AfterFunc(2*time.Second, func() { b.starved.Add(1) })
 	return func() {

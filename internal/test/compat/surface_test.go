@@ -21,14 +21,14 @@ import (
 // release work in this tree, except for those in the table of the changelog. And its binary works
 // as a client of the new nodes.
 func TestSurface(t *testing.T) {
-	eachRelease(t, release.last, func(t *testing.T, r release, old, now build) {
+	withBuilds(t, func(t *testing.T, old, now build) {
 		v := newCluster(t, 2).readVocabulary(old)
 		tags := readTags(t, now)
 		was := examine(t, v, old, old)
 		for _, kind := range []string{"command", "flag", "variable", "key", "example", "route", "run", "field", "metric", "series"} {
 			n := len(slices.DeleteFunc(slices.Collect(maps.Keys(was)), func(s string) bool { return !strings.HasPrefix(s, kind+" ") }))
 			if t.Logf("%s: %d", kind, n); n < 5 {
-				t.Errorf("found only %d things of the kind %q in %s", n, kind, r.commit)
+				t.Errorf("found only %d things of the kind %q in %s", n, kind, lastRelease)
 			}
 		}
 		missing := v.missing(was, examine(t, v, now, now), tags)
@@ -38,12 +38,12 @@ func TestSurface(t *testing.T) {
 			}
 		}
 		removed := readRemoved(t)
-		r.report(t, slices.DeleteFunc(missing, removed.excuses))
+		report(t, slices.DeleteFunc(missing, removed.excuses))
 		maps.DeleteFunc(was, func(thing string, _ bool) bool {
 			return !strings.HasPrefix(thing, "run ") && !strings.HasPrefix(thing, `field "`)
 		})
 		t.Run("old client", func(t *testing.T) {
-			r.report(t, slices.DeleteFunc(v.missing(was, examine(t, v, old, now), tags), removed.excuses))
+			report(t, slices.DeleteFunc(v.missing(was, examine(t, v, old, now), tags), removed.excuses))
 		})
 	})
 }
