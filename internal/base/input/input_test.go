@@ -69,7 +69,7 @@ func refusing(cases map[string]string, why string, texts ...string) map[string]s
 
 func TestNumbers(t *testing.T) {
 	check(t, Int, refusing(map[string]string{
-		"010": "10", "08": "8", "+5": "5", "-9223372036854775808": "-9223372036854775808", " 7\r": "7",
+		"010": "10", "08": "8", "+5": "5", "-9223372036854775808": "-9223372036854775808", "' 7'\r": "7",
 		"9223372036854775808": "!too large",
 	}, "decimal digits", "", "1_000", "0x10", "0o10", "1e3", "1.5", "1,000", "1.000", "1 000", "10k"))
 	check(t, Uint, map[string]string{"18446744073709551615": "18446744073709551615", "010": "10", "-1": "!not negative"})
