@@ -136,6 +136,8 @@ func (r release) open(t *testing.T, o opening) {
 		t.Errorf("the last write is %q", got)
 	}
 	c.run("put", lastKey, "new", "--ttl", "1h")
+	// A dump commits at all shards. So a member that has needed a snapshot has saved it by now.
+	c.run("dump", "dump")
 	// The second start reads files to which both binaries have written.
 	c.stop(syscall.SIGKILL)
 	c.start(o.running)
