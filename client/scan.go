@@ -90,7 +90,7 @@ func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield 
 	}
 	for n := 0; opts.Limit <= 0 || n < opts.Limit; n++ {
 		pair, ok, err := t.next(ctx, cur)
-		if opts.KeysOnly { // older servers send values, and the transaction has its own
+		if opts.KeysOnly { // the transaction has values of its own
 			pair.Value = nil
 		}
 		if !ok || !yield(pair, nil) {

@@ -78,7 +78,7 @@ type ReadReply struct {
 	Applied, Changed wire.Op
 	// Skipped has the bit 1<<i if the value of key i of a shared read is missing.
 	Skipped uint64
-	// Skips: this leader knows shared reads, so none of them waits for a lock.
+	// Skips is always set. Without it, clients of the last release give up late shared reads.
 	Skips bool
 	// Granted: the client has the turn for which it has asked, or a reservation. For a user who may
 	// not read all keys, Stable has the ranges of the request that it may read.

@@ -44,8 +44,6 @@ type cluster struct {
 type testShard struct {
 	*leader.Leader
 	state *participant.State
-	// old makes the leader ignore that a read is shared, as older versions do.
-	old bool
 	// edit changes its answers to reads.
 	edit func(*txn.ReadReply)
 }
@@ -207,11 +205,6 @@ func (p *client) arrive(i int) {
 	m := p.flying[i]
 	p.flying = slices.Delete(p.flying, i, i+1)
 	s := p.cluster.shards[m.To.Group]
-	if s.old && m.Kind == wire.KindRead {
-		r := readOf(m)
-		r.Shared = false
-		m.Body = txn.ReadRequestBody.Append(nil, &r)
-	}
 	s.RequestFrom(p.cluster.now, p.caller(), m.Kind, m.Body)
 	p.cluster.work(m.To.Group)
 }

@@ -14,8 +14,7 @@ import (
 // a read joins only a batch that has not left, and a linearizable one only a linearizable batch.
 //
 // No key delays the others. The leader skips a key that is locked or contended, and its read is
-// sent again alone. Older leaders wait instead, so all reads of a batch that is late at one of
-// them are sent again alone.
+// sent again alone.
 
 const (
 	// maxSharedKeys bounds the keys of a read that is shared. A larger one fills requests alone.
@@ -81,10 +80,9 @@ func (c *Coordinator) addRead(now wire.Time, k *call) {
 	c.enqueue(&c.reads, k)
 }
 
-// answerRoom returns the bytes of values that an answer to a batch should have at most. A
-// leader that skips no keys is of a version that sends no pieces, either.
-func (c *Coordinator) answerRoom(g wire.GroupID) int {
-	if c.Skips(g) && c.usesTrains() {
+// answerRoom returns the bytes of values that an answer to a batch should have at most.
+func (c *Coordinator) answerRoom() int {
+	if c.usesTrains() {
 		return maxAnswerBytes
 	}
 	return min(c.datagramBytes(), txn.MaxSharedBytes/2) - answerOverhead
@@ -133,7 +131,7 @@ func (c *Coordinator) readBatch(g wire.GroupID, linearizable bool, doubts *short
 	r := &c.reader
 	i := slices.IndexFunc(r.open, func(b *batch) bool {
 		return b.groups[0] == g && b.linearizable == linearizable && len(b.members) < txn.MaxSharedKeys &&
-			b.doubts == doubts && b.bytes[0]+bytes <= c.answerRoom(g)
+			b.doubts == doubts && b.bytes[0]+bytes <= c.answerRoom()
 	})
 	if i < 0 {
 		b := c.pool.getBatch()
@@ -219,8 +217,8 @@ func (c *Coordinator) overdueAt(b *batch) wire.Time {
 	return b.checked.Add(c.load.roundTrip.Smoothed() + c.load.roundTrip.Timeout(times.BatchOverdue))
 }
 
-// separateOverdue gives up the late batches that may wait for a lock, or whose callers have left.
-// Others are late because their shard is far or busy, and more requests would not help.
+// separateOverdue gives up the late batches whose callers have left. Others are late because their
+// shard is far or busy, and more requests would not help.
 func (c *Coordinator) separateOverdue(now wire.Time) {
 	r := &c.reader
 	for len(r.sent) > 0 && c.overdueAt(r.sent[0]) <= now {
@@ -229,7 +227,7 @@ func (c *Coordinator) separateOverdue(now wire.Time) {
 		if c.IsComplete(b.token) {
 			continue // the next Ready has its answer
 		}
-		if b.left > 0 && c.Skips(b.groups[0]) {
+		if b.left > 0 {
 			b.checked, r.sent = now, append(r.sent, b)
 			continue
 		}

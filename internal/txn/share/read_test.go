@@ -128,28 +128,6 @@ func lockedKeysDelayOnlyTheirCallers() {
 	expect(string(p.done[waits].Values[1].Value) == "locked", "the read has %+v", p.done[waits].Values)
 }
 
-// An older leader skips nothing. After a short time each caller asks by itself.
-func lateBatchesAreGivenUp() {
-	c, p := start()
-	q, locked := c.newClient(), c.key(0, "locked")
-	c.shards[0].old, c.shards[0].edit = true, func(r *txn.ReadReply) { r.Skips = false }
-	p.read(true, c.key(0, "a"))
-	p.settle()
-	q.lock(locked)
-	free, waits := p.read(true, c.key(0, "a")), p.read(true, locked)
-	p.settle()
-	p.expect(0, free, waits)
-	due, _ := p.NextDeadline()
-	expect(due.Sub(c.now) <= times.BatchOverdue+2*trip, "the next deadline is in %d ns", due.Sub(c.now))
-	c.wait(times.BatchOverdue + 2*trip)
-	p.settle()
-	p.expect(coordinator.ResultValues, free)
-	p.expect(0, waits)
-	q.settle()
-	p.settle()
-	p.expect(coordinator.ResultValues, waits)
-}
-
 // A shard that is far or busy gets no further requests. A batch without callers ends.
 func slowShardsKeepTheirBatches() {
 	c, p := start()

@@ -1,11 +1,9 @@
 package share
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn"
 )
 
 func largeValuesShareATrain() {
@@ -32,24 +30,4 @@ func largeValuesShareATrain() {
 	}
 	p.settle()
 	p.expectSent(10, wire.KindSubmit)
-}
-
-// A leader that knows no pieces would send a larger answer in IP fragments.
-func olderLeadersAnswerInOnePacket() {
-	var requests []int
-	for _, skips := range []bool{true, false} {
-		c, p := start()
-		c.shards[0].edit = func(r *txn.ReadReply) { r.Skips = skips }
-		p.put(strings.Repeat("L", 1000), c.key(0, "a"))
-		for range 5 {
-			p.settle()
-			p.forget()
-			for range 10 {
-				p.read(true, c.key(0, "a"))
-			}
-		}
-		p.settle()
-		requests = append(requests, len(p.requests(wire.KindRead)))
-	}
-	expect(slices.Equal(requests, []int{1, 10}), "10 reads take %v requests at a new and an old leader", requests)
 }

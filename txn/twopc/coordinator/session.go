@@ -37,7 +37,6 @@ type group struct {
 
 	repliesEarly bool          // the leader's last answer has said so
 	earlySaves   wire.Duration // see [txn.TxnReply]
-	skips        bool          // see [Coordinator.Skips]
 
 	remindedAt wire.Time // see remind
 

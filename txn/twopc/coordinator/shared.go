@@ -60,10 +60,6 @@ func (c *Coordinator) IsFinishing(id txn.ID) bool {
 // CauseOfTransaction returns the last obstacle of a transaction that [Coordinator.IsFinishing].
 func (c *Coordinator) CauseOfTransaction(id txn.ID) Cause { return c.unfinished[id.Seq].lastCause() }
 
-// Skips reports whether the leader of a group, by its last answer, skips the keys of a shared read
-// that would make it wait.
-func (c *Coordinator) Skips(g wire.GroupID) bool { return c.group(g).skips }
-
 // MayMerge reports whether work, whose participants are groups, should be merged with others now.
 // All groups must take merged transactions, and have a session, so that it is sent at once. Work
 // that would be decided early stays alone: a merged transaction always waits for the logs.
