@@ -63,7 +63,7 @@ func withoutEmptyTail(body any) []byte {
 			name == "Awaited" && f.IsZero() && v.Type().Name() == "Prepare",
 			(name == "Stable" || name == "Written" || name == "Announced") && f.Len() == 0:
 			b = b[:len(b)-1]
-		case slices.Contains([]string{"Undecidable", "Bind", "Stranded", "Awaits", "Capped"}, name) && f.IsZero():
+		case slices.Contains([]string{"Undecidable", "Bind", "Stranded", "Awaits", "Capped", "Backdated"}, name) && f.IsZero():
 			b = b[:len(b)-1]
 		case name == "Gate" && f.IsZero():
 			b = b[:len(b)-len(wire.AppendValue(nil, f.Addr().Interface()))]
