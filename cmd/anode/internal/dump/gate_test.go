@@ -143,5 +143,8 @@ func TestARestoreWarnsBelowTheLevelOfGates(t *testing.T) {
 	if _, err := r.Run(t.Context()); err != nil || !strings.Contains(warning, "let no clients in") {
 		t.Fatalf("%v, warning %q", err, warning)
 	}
+	if err := link.Client(r.DB).SetGate(t.Context(), 1, true); !errors.Is(err, client.ErrUnsupported) {
+		t.Errorf("a call that needs a level above the pinned one: %v", err)
+	}
 	c.dump(false, "a", nil)
 }
