@@ -94,7 +94,7 @@ encryption: required
 # watch-history: 16MiB
 
 # Newest feature level that the shards may use; 0 is the newest that this version
-# knows. A lower level keeps a downgrade possible after an upgrade.
+# knows. The level of the last release keeps a downgrade possible after an upgrade.
 # feature-level: 0
 
 # Kernel offloads: auto uses them if possible, on does not start if it cannot attach the
