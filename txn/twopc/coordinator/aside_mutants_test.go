@@ -9,7 +9,7 @@ import (
 )
 
 func TestAsideMutants(t *testing.T) {
-	for _, name := range []string{"missing-shard-stops-client", "mark-passes-at-silent-shard", "unfinished-commit-forgotten"} {
+	for _, name := range []string{"missing-shard-stops-client", "mark-passes-at-silent-shard", "unfinished-commit-forgotten", "mark-forgets-commits"} {
 		mutant.Catch(t, name, "outages of txn/twopc/coordinator", func() string { return playOutages(t) })
 	}
 	for name, play := range outageStories {

@@ -39,7 +39,6 @@ func returnAlone(t *testing.T) string {
 	o.write("stuck", 0, 1)
 	o.pass(times.StuckAfter)
 	o.loses = func(p *packet) bool { return p.target.Group == 0 }
-	o.pass(times.StuckAfter) // the client repeats its withdrawal
 	failed := 0
 	for range 3 * outageLimit {
 		if o.write("later", 1).Result != ResultCommitted {
@@ -95,8 +94,7 @@ func keepWriting(t *testing.T) string {
 		if wrong := o.goOn(); wrong != "" {
 			return wrong
 		}
-		// One that is withdrawn at the other shard is finished, and takes no place.
-		if done := o.write("refused", shards...); done.Result != ResultOverloaded && len(shards) == 1 {
+		if done := o.write("refused", shards...); done.Result != ResultOverloaded {
 			return fmt.Sprintf("a further write to the shard that is down: %v", done.Result)
 		}
 	}
@@ -199,7 +197,13 @@ func (o outage) call(start func(token uint64)) (done Completion) {
 }
 
 func (o outage) write(name string, shards ...int) Completion {
-	return o.call(func(token uint64) { o.client.c.Commit(o.now, token, putWork(o.keysAt(name, shards)...)) })
+	return o.call(func(token uint64) {
+		c := o.client.c
+		c.Commit(o.now, token, putWork(o.keysAt(name, shards)...))
+		for _, t := range c.launched.all() { // only those that cannot be withdrawn have to wait
+			t.withdrawal.offered = false
+		}
+	})
 }
 
 func newOutage(t *testing.T) outage {

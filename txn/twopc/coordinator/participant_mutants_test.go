@@ -12,7 +12,6 @@ import (
 // because its clients crash.
 var participantMistakes = []string{
 	"yes-times-out",
-	"mark-forgets-commits",
 	"forget-at-commit",
 	"outcome-unproven",
 	"refusal-not-logged",

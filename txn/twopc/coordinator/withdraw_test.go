@@ -189,13 +189,14 @@ var safeWithdrawals = []withdrawScenario{
 		s.ends(ResultConflict)
 	}},
 	{"a copy may even lack the feature level, and have the proposal", "old-copy-binds-proposal", func(s *story) {
-		const copied = 1 // the entry with the level below the floor
+		copied := len(s.shards[shardA].log)
 		s.sent = nil
 		s.voteUnheard()
 		proposal := s.sent[slices.IndexFunc(s.sent, func(m message) bool { return m.kind == wire.KindPrepare && m.to == shardA })]
 		s.lose(down(shardB))
 		s.leave()
 		s.lose(down(owner))
+		s.shards[shardA].log[1] = s.shards[shardA].log[0] // the copy stays below the floor
 		s.restart(shardA, copied, func(state *replicated.State, op wire.Op, _ [][]byte) {
 			state.RestoreCopy(op, [][]byte{replicated.Encode(proposal.kind, proposal.body)})
 		})

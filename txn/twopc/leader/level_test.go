@@ -9,6 +9,8 @@ import (
 	"github.com/anodekv/anode/internal/paxos/feature"
 	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/twopc"
+	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // A leader proposes the level that the members allow, once, and only if the shard is not there yet.
@@ -63,6 +65,25 @@ func servesFromTheFloor() string {
 	o.raiseTo(feature.Oldest)
 	if got := o.status(wire.KindSubmit, submit(1, writes("k"))); got != txn.StatusCommitted {
 		return fmt.Sprintf("at the floor: %v", got)
+	}
+	return ""
+}
+
+// oldEntriesKeepTheirMeaning replays entries with fields that their level ignores.
+func oldEntriesKeepTheirMeaning() string {
+	o := newShardAt(panics{}, Config{}, 1, feature.Turns-1)
+	var last twopc.Prepare
+	if err := twopc.PrepareBody.Decode(prepare(1, writes("k")), &last); err != nil {
+		return err.Error()
+	}
+	last.Last = 1
+	if o.log(participant.Encode(wire.KindPrepare, enc(&last))); o.record(1).Status != txn.StatusYes {
+		return "a last Prepare does more than vote"
+	}
+	o.log(participant.Encode(wire.KindSubmit, submit(2, expiring(due, "a"))))
+	o.logAt(due, participant.Encode(wire.KindSweep, enc(&twopc.Sweep{Until: due, Spared: string(enc(new(spansOf("a"))))})))
+	if o.has("a") {
+		return "a Sweep spares a key"
 	}
 	return ""
 }

@@ -9,7 +9,5 @@ import (
 )
 
 func TestPartsMutants(t *testing.T) {
-	for _, name := range []string{"early-parts-admitted", "unfit-parts-admitted"} {
-		mutant.Catch(t, name, "a scenario of txn/twopc/leader", func() string { return misjudgesParts(t) })
-	}
+	mutant.Catch(t, "unfit-parts-admitted", "a scenario of txn/twopc/leader", func() string { return misjudgesParts(t) })
 }

@@ -240,6 +240,7 @@ var copyScenarios = []moveScenario{
 		before, _ := w.a.s.Store().Latest([]byte("{m}b"))
 		w.releaseTo(w.b)
 		w.pass(2 * wire.Second)
+		w.a.log(wire.KindSweep, &twopc.Sweep{Until: txn.Timestamp(w.now)}) // as in old logs, it names no keys
 		must(w.a.Stats().ExpiredKeys+w.b.Stats().ExpiredKeys == 0, "a key expires at a shard that does not own it")
 		w.moveTo(w.b)
 		w.pass(wire.Second)
