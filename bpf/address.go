@@ -46,9 +46,9 @@ func (k *Kernel) slotEntry(key Key) (slotEntry, error) {
 		return slotEntry{}, err
 	}
 	if !e.ipv6 {
-		return slotEntry{k.objects.Slots, kernelSlotKey{Addr: e.addr, Port: e.port, Group: uint32(key.Group)}}, nil
+		return slotEntry{k.objects.Slots, kernelSlotKey{Addr: e.addr, Port: e.port, Shard: uint32(key.Shard)}}, nil
 	}
-	key6 := kernelSlotKey6{Port: e.port, Group: uint32(key.Group)}
+	key6 := kernelSlotKey6{Port: e.port, Shard: uint32(key.Shard)}
 	key6.Addr.Half = e.addr6
 	return slotEntry{k.objects.Slots6, key6}, nil
 }

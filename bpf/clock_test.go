@@ -44,11 +44,11 @@ func TestTimesAreThoseOfTheProcess(t *testing.T) {
 		return wire.Time(ts.Nano())
 	}
 	k := loadKernelFor(t, Options{LogSlots: 8})
-	s, c := open(t, k, Key{replicaAddr(1), testGroup}), testConfig(3, 1)
+	s, c := open(t, k, Key{replicaAddr(1), testShard}), testConfig(3, 1)
 	if err := s.Arm(c, 0); err != nil {
 		t.Fatal(err)
 	}
-	entry := toFollower(accept(c, testGroup, 1, nil))
+	entry := toFollower(accept(c, testShard, 1, nil))
 	for _, until := range []wire.Time{1, now() - 1} {
 		s.AckUntil(until)
 		if v, _ := hooks[0].run(t, k, entry); v != model.Pass || s.AckedAt() != 0 {

@@ -17,7 +17,7 @@ const MaxBody = int(kernelLimitLIMIT_BODY)
 // appends them after [Slot.Claim].
 const MaxEntry = int(kernelLimitLIMIT_ENTRY)
 
-// Member is one replica of the group. The programs check its address and incarnation in every
+// Member is one replica of the shard. The programs check its address and incarnation in every
 // packet.
 type Member struct {
 	Addr        wire.Addr
@@ -74,7 +74,7 @@ func (s *Slot) record(c *Config) (record, error) {
 	r := record{kernelConfig: kernelConfig{
 		Cluster: uint64(c.Cluster), View: uint64(c.View), Base: uint64(c.View.Epoch().Base()),
 		Key:   keyWords(c.Key),
-		Group: uint32(s.key.Group), Incarnation: uint32(c.Members[c.Self].Incarnation),
+		Shard: uint32(s.key.Shard), Incarnation: uint32(c.Members[c.Self].Incarnation),
 		Self: uint16(c.Self), Leader: uint16(c.Leader), Members: uint16(n), Quorum: uint16(wire.MaxFailures(n)),
 		Hardware: s.hardware,
 	}}

@@ -56,8 +56,8 @@ func compareWithModel(t *testing.T, f *family, seeds uint64) {
 	}
 }
 
-// twins has the programs and the model in the same state: a follower and the leader of one group,
-// and a follower of another group at the address of the first. Keys, configurations and packets are
+// twins has the programs and the model in the same state: a follower and the leader of one shard,
+// and a follower of another shard at the address of the first. Keys, configurations and packets are
 // drawn for IPv4, and translated when they are used.
 type twins struct {
 	t       *testing.T
@@ -90,11 +90,11 @@ func newTwins(t *testing.T, k *Kernel, f *family, seed uint64) *twins {
 	}
 	w.machine.Elsewhere = elsewhere
 	for _, p := range []*pair{
-		{key: Key{replicaAddr(1), testGroup}, self: 1},
-		{key: Key{replicaAddr(0), testGroup}, self: 0},
-		{key: Key{replicaAddr(1), testGroup + 1}, self: 1},
+		{key: Key{replicaAddr(1), testShard}, self: 1},
+		{key: Key{replicaAddr(0), testShard}, self: 0},
+		{key: Key{replicaAddr(1), testShard + 1}, self: 1},
 	} {
-		key := Key{f.addr(p.key.Addr), p.key.Group}
+		key := Key{f.addr(p.key.Addr), p.key.Shard}
 		s, err := openOnLoopback(k, key)
 		if err != nil {
 			t.Fatal(err)
@@ -413,7 +413,7 @@ func (w *twins) acceptFrame(p *pair, c Config) wire.Frame {
 		body[i] = byte(w.rng.Uint32())
 	}
 	return wire.Frame{Header: wire.Header{
-		Kind: wire.KindAccept, Cluster: c.Cluster, Group: p.key.Group, View: c.View, Op: op,
+		Kind: wire.KindAccept, Cluster: c.Cluster, Shard: p.key.Shard, View: c.View, Op: op,
 		Chosen: wire.Op(w.rng.IntN(40)), Sender: c.Leader, Incarnation: c.Members[c.Leader].Incarnation,
 		Flags: wire.FlagSilent*wire.Flags(w.rng.IntN(3)/2) | wire.FlagEncrypted*wire.Flags(w.rng.IntN(3)/2),
 	}, Body: body}
@@ -422,7 +422,7 @@ func (w *twins) acceptFrame(p *pair, c Config) wire.Frame {
 func (w *twins) probeFrame(p *pair) wire.Frame {
 	c := p.follow
 	f := wire.Frame{Header: wire.Header{
-		Kind: wire.KindReadIndexProbe, Cluster: c.Cluster, Group: p.key.Group, View: c.View, Chosen: wire.Op(w.rng.Uint64()),
+		Kind: wire.KindReadIndexProbe, Cluster: c.Cluster, Shard: p.key.Shard, View: c.View, Chosen: wire.Op(w.rng.Uint64()),
 		Sender: c.Leader, Incarnation: c.Members[c.Leader].Incarnation,
 	}}
 	if w.rng.IntN(8) == 0 {
@@ -445,7 +445,7 @@ func (w *twins) proposeFrame(p *pair) wire.Frame {
 	}
 	body := proposal.Append(nil)
 	body[25] |= byte(w.rng.IntN(4) << 6) // a cell has 14 bits
-	return wire.Frame{Header: wire.Header{Kind: wire.KindPropose, Cluster: p.follow.Cluster, Group: p.key.Group,
+	return wire.Frame{Header: wire.Header{Kind: wire.KindPropose, Cluster: p.follow.Cluster, Shard: p.key.Shard,
 		Chosen: wire.Op(w.rng.Uint64()), Sender: wire.ClientSender}, Body: body[:len(body)-w.rng.IntN(2)]}
 }
 
@@ -474,7 +474,7 @@ func (w *twins) acceptedFrame(p *pair) wire.Frame {
 	c := p.lead
 	from := wire.ReplicaID(w.rng.IntN(len(c.Members)))
 	return wire.Frame{Header: wire.Header{
-		Kind: wire.KindAccepted, Cluster: c.Cluster, Group: p.key.Group, View: c.View,
+		Kind: wire.KindAccepted, Cluster: c.Cluster, Shard: p.key.Shard, View: c.View,
 		Op: opNear(c.View, max(0, int(p.model.LeadLast.Op())+2-w.rng.IntN(12))), Sender: from,
 		Incarnation: c.Members[from].Incarnation,
 	}}
@@ -486,7 +486,7 @@ func (w *twins) mistake(f wire.Frame, c Config) wire.Frame {
 	case 0:
 		f.Cluster++
 	case 1:
-		f.Group = testGroup + wire.GroupID(w.rng.IntN(3))
+		f.Shard = testShard + wire.ShardID(w.rng.IntN(3))
 	case 2:
 		f.View += wire.View(w.rng.IntN(3)) - 1
 	case 3:

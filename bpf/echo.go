@@ -192,7 +192,7 @@ func (k *Kernel) proveLoopback() error {
 // acknowledged.
 func (k *Kernel) echo(leader, follower *net.UDPConn) (err error) {
 	at := func(c *net.UDPConn) wire.Addr { return c.LocalAddr().(*net.UDPAddr).AddrPort() }
-	// A group of three needs a third address; nothing is ever sent there.
+	// A shard of three needs a third address; nothing is ever sent there.
 	c := Config{Cluster: 1, View: 1, Self: 1, Leader: 0, Members: []Member{
 		{Addr: at(leader), Incarnation: 1}, {Addr: at(follower), Incarnation: 1},
 		{Addr: netip.AddrPortFrom(at(leader).Addr(), discardPort), Incarnation: 1}}}

@@ -23,7 +23,7 @@ var testKeyFile = wire.Keys{Replica: wire.NewKey(testKey), Client: wire.NewKey(t
 // encryptedFollower returns an armed slot of a node with encryption, and the node's keys.
 func encryptedFollower(t *testing.T, change func(*Config)) (*Kernel, *Slot, Config, *sealing.Keys) {
 	k := loadKernelFor(t, Options{LogSlots: 64})
-	s, c := open(t, k, Key{replicaAddr(1), testGroup}), testConfig(3, 1)
+	s, c := open(t, k, Key{replicaAddr(1), testShard}), testConfig(3, 1)
 	keys := sealing.ForNode(testKeyFile, wire.EncryptionRequired).Founded(testFounding)
 	c.Proposals, c.ClientKey = true, testClientKey
 	c.Decrypts, c.NoteMaster, c.Founding = true, keys.NoteMaster().Bytes(), testFounding
@@ -73,10 +73,10 @@ func TestEncryptedEntries(t *testing.T) {
 	for _, h := range hooks {
 		k, s, c, keys := encryptedFollower(t, func(*Config) {})
 		for i, e := range entries {
-			f, _, _, _ := wire.Parse(accept(c, testGroup, wire.Op(i+1), bytes.Repeat([]byte{'v'}, e.size)))
+			f, _, _, _ := wire.Parse(accept(c, testShard, wire.Op(i+1), bytes.Repeat([]byte{'v'}, e.size)))
 			f.Flags = e.flags
 			v, out := h.run(t, k, toFollower(encrypt(t, keys, f)))
-			if v != e.want || v == model.Answer && !bytes.Equal(out[42:], accepted(c, testGroup, 1, f.Op)) {
+			if v != e.want || v == model.Answer && !bytes.Equal(out[42:], accepted(c, testShard, 1, f.Op)) {
 				t.Fatalf("%s, %+v: verdict %d, %x", h.name, e, v, out)
 			}
 			if got := drainedFrames(t, s, keys); len(got) != 1 || !bytes.Equal(got[0].Body, f.Body) {
@@ -89,7 +89,7 @@ func TestEncryptedEntries(t *testing.T) {
 // A node without keys could not read what its kernel has acknowledged.
 func TestEncryptedEntriesNeedAReader(t *testing.T) {
 	k, _, c, keys := encryptedFollower(t, func(c *Config) { c.Decrypts = false })
-	f, _, _, _ := wire.Parse(accept(c, testGroup, 1, []byte("v")))
+	f, _, _, _ := wire.Parse(accept(c, testShard, 1, []byte("v")))
 	if v, _ := hooks[0].run(t, k, toFollower(encrypt(t, keys, f))); v != model.Pass {
 		t.Errorf("verdict %d", v)
 	}

@@ -14,7 +14,7 @@ import (
 func follower(t testing.TB, logSlots int, last wire.Op) (*Kernel, *Slot, Config) {
 	t.Helper()
 	k := loadKernelFor(t, Options{LogSlots: logSlots})
-	s := open(t, k, Key{replicaAddr(1), testGroup})
+	s := open(t, k, Key{replicaAddr(1), testShard})
 	c := testConfig(3, 1)
 	if err := s.Arm(c, last); err != nil {
 		t.Fatal(err)
@@ -35,11 +35,11 @@ func TestFollowerStoresAndAnswers(t *testing.T) {
 		t.Run(h.name, func(t *testing.T) {
 			k, s, c := follower(t, 8, 4)
 			body := bytes.Repeat([]byte("x"), 777)
-			v, out := h.run(t, k, toFollower(accept(c, testGroup, 5, body)))
+			v, out := h.run(t, k, toFollower(accept(c, testShard, 5, body)))
 			if v != model.Answer {
 				t.Fatalf("verdict %d", v)
 			}
-			want := packet(replicaAddr(1), replicaAddr(0), accepted(c, testGroup, 1, 5))
+			want := packet(replicaAddr(1), replicaAddr(0), accepted(c, testShard, 1, 5))
 			want[20] = 0x40 // the answer must not be fragmented
 			want[24], want[25] = out[24], out[25]
 			if !bytes.Equal(out, want) {

@@ -21,7 +21,7 @@ func TestValidFramesAreNotMalformed(t *testing.T) {
 		}
 		return counts[model.ReasonMalformed]
 	}
-	frame := accept(c, testGroup, 1, []byte("v"))
+	frame := accept(c, testShard, 1, []byte("v"))
 	for kind := range 256 {
 		for flags := range 256 {
 			frame[kindAt], frame[flagsAt] = byte(kind), byte(flags)

@@ -49,7 +49,7 @@ func FuzzPrograms(f *testing.F) {
 	})
 }
 
-// fuzzed is the group of package hostile, in a kernel and as a model.
+// fuzzed is the shard of package hostile, in a kernel and as a model.
 type fuzzed struct {
 	kernel  *Kernel
 	machine *model.Machine
@@ -61,7 +61,7 @@ func newFuzzed(f *testing.F) *fuzzed {
 	w := &fuzzed{kernel: loadKernelFor(f, Options{LogSlots: hostileSlots}), machine: model.NewMachine(hostileSlots)}
 	for i := range w.pairs {
 		r := []wire.ReplicaID{hostile.Follower, hostile.Leader}[i%2]
-		w.pairs[i] = &pair{key: Key{families[i/2].addr(hostile.Addr(r)), hostile.Group}, self: r}
+		w.pairs[i] = &pair{key: Key{families[i/2].addr(hostile.Addr(r)), hostile.Shard}, self: r}
 	}
 	if err := w.open(); err != nil {
 		f.Fatal(err)

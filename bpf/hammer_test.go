@@ -100,7 +100,7 @@ func newBurst(c Config, after wire.Op) *burst {
 			body := make([]byte, MaxBody)
 			binary.LittleEndian.PutUint64(body, uint64(op))
 			body[8] = byte(i)
-			b.packets[i] = append(b.packets[i], toFollower(accept(c, testGroup, op, body)))
+			b.packets[i] = append(b.packets[i], toFollower(accept(c, testShard, op, body)))
 		}
 	}
 	return b
@@ -181,7 +181,7 @@ func TestNoDuplicateIsAnsweredBehindAFence(t *testing.T) {
 	}
 	began := time.Now()
 	for round := 0; refused() < wantedRaces; round++ {
-		p := toFollower(accept(c, testGroup, 1, make([]byte, MaxBody)))
+		p := toFollower(accept(c, testShard, 1, make([]byte, MaxBody)))
 		hooks[round%2].run(t, k, p)
 		before := refused()
 		var sent sync.WaitGroup
@@ -240,7 +240,7 @@ func TestDrainWhileTheProgramsWrite(t *testing.T) {
 		for op := wire.Op(1); op <= n; op++ {
 			body := make([]byte, MaxBody)
 			binary.LittleEndian.PutUint64(body[MaxBody-8:], uint64(op))
-			p := toFollower(accept(c, testGroup, op, body))
+			p := toFollower(accept(c, testShard, op, body))
 			for v := model.Pass; v == model.Pass; { // until the reader has made room
 				v, _ = hooks[op%2].run(t, k, p)
 			}

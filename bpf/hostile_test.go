@@ -82,8 +82,8 @@ type besieged struct {
 func besiege(t *testing.T, f *family, h hook) *besieged {
 	k := loadKernelFor(t, Options{LogSlots: hostileSlots})
 	b := &besieged{t: t, family: f, hook: h, kernel: k, machine: model.NewMachine(hostileSlots), drawn: map[string]int{}}
-	b.follower = f.open(t, k, hostile.Addr(hostile.Follower), hostile.Group)
-	b.leader = f.open(t, k, hostile.Addr(hostile.Leader), hostile.Group)
+	b.follower = f.open(t, k, hostile.Addr(hostile.Follower), hostile.Shard)
+	b.leader = f.open(t, k, hostile.Addr(hostile.Leader), hostile.Shard)
 	b.models = [2]*model.Slot{b.machine.Open(model.Key(b.follower.key)), b.machine.Open(model.Key(b.leader.key))}
 	follow, lead := f.config(hostileConfig(hostile.Follower)), f.config(hostileConfig(hostile.Leader))
 	if err := errors.Join(b.follower.Arm(follow, hostile.Base), b.leader.Lead(lead, make([]wire.Op, hostile.Members), hostile.Last)); err != nil {
@@ -267,7 +267,7 @@ func TestKeysChangeWithTheGeneration(t *testing.T) {
 	for _, h := range hooks {
 		t.Run(h.name, func(t *testing.T) {
 			k := loadKernelFor(t, Options{LogSlots: hostileSlots})
-			s, l := open(t, k, Key{replicaAddr(1), testGroup}), open(t, k, Key{replicaAddr(0), testGroup})
+			s, l := open(t, k, Key{replicaAddr(1), testShard}), open(t, k, Key{replicaAddr(0), testShard})
 			follow, lead := testConfig(3, 1), testConfig(3, 0)
 			for change := range 2 {
 				last := wire.Op(change)
@@ -278,7 +278,7 @@ func TestKeysChangeWithTheGeneration(t *testing.T) {
 				if err := errors.Join(s.Arm(follow, last), l.Lead(lead, make([]wire.Op, 3), last+1)); err != nil {
 					t.Fatal(err)
 				}
-				entry := func(c Config) []byte { return toFollower(accept(c, testGroup, last+1, nil)) }
+				entry := func(c Config) []byte { return toFollower(accept(c, testShard, last+1, nil)) }
 				if v, _ := h.run(t, k, entry(before)); v != model.Pass {
 					t.Errorf("change %d: an entry under another key: verdict %d", change, v)
 				}

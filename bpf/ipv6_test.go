@@ -58,9 +58,9 @@ func openOnLoopback(k *Kernel, key Key) (*Slot, error) {
 	return k.openAt(key, &net.Interface{Index: loopback, Name: "lo", Flags: net.FlagLoopback})
 }
 
-func (f *family) open(t *testing.T, k *Kernel, addr wire.Addr, group wire.GroupID) *Slot {
+func (f *family) open(t *testing.T, k *Kernel, addr wire.Addr, shard wire.ShardID) *Slot {
 	t.Helper()
-	s, err := openOnLoopback(k, Key{f.addr(addr), group})
+	s, err := openOnLoopback(k, Key{f.addr(addr), shard})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func (f *family) open(t *testing.T, k *Kernel, addr wire.Addr, group wire.GroupI
 // The hooks store an entry of any size over IPv6, and reply with a valid checksum.
 func TestEntriesOverIPv6(t *testing.T) {
 	k := loadKernelFor(t, Options{LogSlots: 64})
-	s, c := ipv6.open(t, k, replicaAddr(1), testGroup), ipv6.config(testConfig(3, 1))
+	s, c := ipv6.open(t, k, replicaAddr(1), testShard), ipv6.config(testConfig(3, 1))
 	if err := s.Arm(c, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -84,8 +84,8 @@ func TestEntriesOverIPv6(t *testing.T) {
 		for _, size := range []int{0, 1, 1388, MaxBody, MaxBody + 1, 2900} {
 			op++
 			body := slices.Repeat([]byte{byte(op)}, size)
-			v, out := h.run(t, k, packet(leader, self, accept(c, testGroup, op, body)))
-			if want := packet(self, leader, accepted(c, testGroup, 1, op)); v != model.Answer || !slices.Equal(out, want) {
+			v, out := h.run(t, k, packet(leader, self, accept(c, testShard, op, body)))
+			if want := packet(self, leader, accepted(c, testShard, 1, op)); v != model.Answer || !slices.Equal(out, want) {
 				t.Errorf("%s, %d bytes: verdict %d\nout  %x\nwant %x", h.name, size, v, out, want)
 			}
 			var stored []byte
@@ -96,10 +96,10 @@ func TestEntriesOverIPv6(t *testing.T) {
 	}
 }
 
-func TestGroupsOfBothFamiliesAreRefused(t *testing.T) {
+func TestShardsOfBothFamiliesAreRefused(t *testing.T) {
 	k := loadKernelFor(t, Options{LogSlots: 1})
 	for i, f := range families {
-		s := f.open(t, k, replicaAddr(1), testGroup)
+		s := f.open(t, k, replicaAddr(1), testShard)
 		for _, addr := range []wire.Addr{families[1-i].addr(replicaAddr(2)), netip.MustParseAddrPort("[fe80::1%lo]:7100")} {
 			c := f.config(testConfig(3, 1))
 			c.Members[2].Addr = addr

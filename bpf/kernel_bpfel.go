@@ -26,7 +26,7 @@ type kernelConfig struct {
 	View        uint64
 	Base        uint64
 	Key         [2]uint64
-	Group       uint32
+	Shard       uint32
 	Incarnation uint32
 	Self        uint16
 	Leader      uint16
@@ -73,7 +73,7 @@ type kernelFrame struct {
 	Kind        uint8
 	Flags       uint16
 	Cluster     uint64
-	Group       uint32
+	Shard       uint32
 	Length      uint32
 	View        uint64
 	Op          uint64
@@ -211,7 +211,7 @@ type kernelSlotKey struct {
 	Addr  uint32
 	Port  uint16
 	Zero  uint16
-	Group uint32
+	Shard uint32
 }
 
 type kernelSlotKey6 struct {
@@ -222,7 +222,7 @@ type kernelSlotKey6 struct {
 	}
 	Port  uint16
 	Zero  uint16
-	Group uint32
+	Shard uint32
 }
 
 type kernelTaken struct {

@@ -21,7 +21,7 @@ func TestNothingIsAcknowledgedThatIsNotStored(t *testing.T) {
 			k, s, c := follower(t, 2, 0)
 			send := func(op wire.Op, size int, want model.Verdict) {
 				t.Helper()
-				if v, _ := h.run(t, k, toFollower(accept(c, testGroup, op, make([]byte, size)))); v != want {
+				if v, _ := h.run(t, k, toFollower(accept(c, testShard, op, make([]byte, size)))); v != want {
 					t.Errorf("op %d of %d bytes: verdict %d, want %d", op, size, v, want)
 				}
 			}
@@ -50,8 +50,8 @@ func TestFence(t *testing.T) {
 	for _, h := range hooks {
 		t.Run(h.name, func(t *testing.T) {
 			k, s, c := follower(t, 8, 0)
-			first := toFollower(accept(c, testGroup, 1, nil))
-			second := toFollower(accept(c, testGroup, 2, nil))
+			first := toFollower(accept(c, testShard, 1, nil))
+			second := toFollower(accept(c, testShard, 2, nil))
 			if v, _ := h.run(t, k, first); v != model.Answer {
 				t.Fatalf("verdict %d", v)
 			}
@@ -79,11 +79,11 @@ func TestFence(t *testing.T) {
 	}
 }
 
-// leader opens a slot that leads a group of n as replica 0 and has sent all ops up to last.
+// leader opens a slot that leads a shard of n as replica 0 and has sent all ops up to last.
 func leader(t testing.TB, n int, last wire.Op) (*Kernel, *Slot, Config) {
 	t.Helper()
 	k := loadKernelFor(t, Options{LogSlots: 1})
-	s := open(t, k, Key{replicaAddr(0), testGroup})
+	s := open(t, k, Key{replicaAddr(0), testShard})
 	c := testConfig(n, 0)
 	if err := s.Lead(c, make([]wire.Op, n), last); err != nil {
 		t.Fatal(err)
@@ -92,7 +92,7 @@ func leader(t testing.TB, n int, last wire.Op) (*Kernel, *Slot, Config) {
 }
 
 func toLeader(c Config, from wire.ReplicaID, op wire.Op) []byte {
-	return packet(c.Members[from].Addr, replicaAddr(0), accepted(c, testGroup, from, op))
+	return packet(c.Members[from].Addr, replicaAddr(0), accepted(c, testShard, from, op))
 }
 
 // Bug 5: only the packet with exactly the f-th acknowledgement was passed up, and later ones were
@@ -148,7 +148,7 @@ func TestStaleAndForgedAcknowledgements(t *testing.T) {
 		t.Run(h.name, func(t *testing.T) {
 			k, s, c := leader(t, 3, 100)
 			frame := func(change func(*wire.Frame)) []byte {
-				f := wire.Frame{Header: wire.Header{Kind: wire.KindAccepted, Cluster: c.Cluster, Group: testGroup,
+				f := wire.Frame{Header: wire.Header{Kind: wire.KindAccepted, Cluster: c.Cluster, Shard: testShard,
 					View: c.View, Op: 5, Sender: 1, Incarnation: c.Members[1].Incarnation}}
 				change(&f)
 				return packet(replicaAddr(1), replicaAddr(0), seal(c, f))
@@ -186,16 +186,16 @@ func TestStaleAndForgedAccepts(t *testing.T) {
 		t.Run(h.name, func(t *testing.T) {
 			k, s, c := follower(t, 8, 4)
 			frame := func(change func(*wire.Frame)) []byte {
-				f := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Cluster: c.Cluster, Group: testGroup,
+				f := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Cluster: c.Cluster, Shard: testShard,
 					View: c.View, Op: 5, Incarnation: c.Members[0].Incarnation}, Body: []byte("body")}
 				change(&f)
 				return toFollower(seal(c, f))
 			}
 			altered := frame(func(*wire.Frame) {})
 			altered[107]++
-			two := toFollower(append(accept(c, testGroup, 5, nil), accept(c, testGroup, 6, nil)...))
+			two := toFollower(append(accept(c, testShard, 5, nil), accept(c, testShard, 6, nil)...))
 			member := packet(replicaAddr(2), replicaAddr(1), seal(c, wire.Frame{Header: wire.Header{Kind: wire.KindAccept,
-				Cluster: c.Cluster, Group: testGroup, View: c.View, Op: 5, Sender: 2, Incarnation: c.Members[2].Incarnation}}))
+				Cluster: c.Cluster, Shard: testShard, View: c.View, Op: 5, Sender: 2, Incarnation: c.Members[2].Incarnation}}))
 			elsewhere := frame(func(*wire.Frame) {})
 			elsewhere[5]++ // a bridge flooded it
 			for name, p := range map[string][]byte{
@@ -250,7 +250,7 @@ func TestClaim(t *testing.T) {
 	k, s, c := follower(t, 4, 0)
 	send := func(op wire.Op, want model.Verdict) {
 		t.Helper()
-		if v, _ := hooks[1].run(t, k, toFollower(accept(c, testGroup, op, nil))); v != want {
+		if v, _ := hooks[1].run(t, k, toFollower(accept(c, testShard, op, nil))); v != want {
 			t.Errorf("op %d: verdict %d, want %d", op, v, want)
 		}
 	}

@@ -23,21 +23,21 @@ func TestLabelsKeepFoundingsApart(t *testing.T) {
 	for _, h := range hooks {
 		t.Run(h.name, func(t *testing.T) {
 			k, c := loadKernelFor(t, Options{LogSlots: 8}), labelled(testConfig(3, 1), own)
-			if err := open(t, k, Key{replicaAddr(1), testGroup}).Arm(c, 4); err != nil {
+			if err := open(t, k, Key{replicaAddr(1), testShard}).Arm(c, 4); err != nil {
 				t.Fatal(err)
 			}
-			if v, _ := h.run(t, k, toFollower(accept(labelled(c, other), testGroup, 5, nil))); v != model.Pass {
+			if v, _ := h.run(t, k, toFollower(accept(labelled(c, other), testShard, 5, nil))); v != model.Pass {
 				t.Errorf("an entry of another founding: verdict %d", v)
 			}
 			for i, founding := range []uint64{own, 0} {
-				v, out := h.run(t, k, toFollower(accept(labelled(c, founding), testGroup, wire.Op(5+i), nil)))
+				v, out := h.run(t, k, toFollower(accept(labelled(c, founding), testShard, wire.Op(5+i), nil)))
 				if label := binary.LittleEndian.Uint64(out[len(out)-8:]); v != model.Answer || label != own {
 					t.Errorf("an entry with label %d: verdict %d, label %d", founding, v, label)
 				}
 			}
 
 			c.Self = 0
-			s := open(t, k, Key{replicaAddr(0), testGroup})
+			s := open(t, k, Key{replicaAddr(0), testShard})
 			if err := s.Lead(c, make([]wire.Op, 3), 100); err != nil {
 				t.Fatal(err)
 			}

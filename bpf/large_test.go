@@ -19,7 +19,7 @@ import (
 func TestLargeEntries(t *testing.T) {
 	dir := filepath.Join(bpfDir(t), "slot")
 	k := loadKernelFor(t, Options{LogSlots: 64}) // with overflow records for 4 ops
-	s, c := open(t, k, Key{replicaAddr(1), testGroup}), testConfig(3, 1)
+	s, c := open(t, k, Key{replicaAddr(1), testShard}), testConfig(3, 1)
 	number, err := s.Pin(dir)
 	if err = errors.Join(err, s.Arm(c, 0)); err != nil {
 		t.Fatal(err)
@@ -29,7 +29,7 @@ func TestLargeEntries(t *testing.T) {
 		t.Helper()
 		unread[op] = make([]byte, size)
 		_, _ = rand.Read(unread[op])
-		if v, _ := hooks[int(op)%len(hooks)].run(t, k, toFollower(accept(c, testGroup, op, unread[op]))); v != want {
+		if v, _ := hooks[int(op)%len(hooks)].run(t, k, toFollower(accept(c, testShard, op, unread[op]))); v != want {
 			t.Fatalf("op %d of %d bytes: verdict %d, want %d", op, size, v, want)
 		}
 	}

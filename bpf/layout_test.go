@@ -22,7 +22,7 @@ import (
 // of the object.
 func TestTheFramesHeaderIsTheSameInC(t *testing.T) {
 	f := wire.Frame{Header: wire.Header{
-		Kind: wire.KindAccept, Flags: wire.FlagBroadcast, Cluster: 0x1112131415161718, Group: 0x21222324,
+		Kind: wire.KindAccept, Flags: wire.FlagBroadcast, Cluster: 0x1112131415161718, Shard: 0x21222324,
 		View: 0x3132333435363738, Op: 0x4142434445464748, Chosen: 0x5152535455565758, Sender: 0x6162, Incarnation: 0x71727374,
 	}, Body: make([]byte, 777)}
 	b, err := f.Append(nil)
@@ -36,7 +36,7 @@ func TestTheFramesHeaderIsTheSameInC(t *testing.T) {
 	}
 	want := kernelFrame{
 		Magic: wire.Magic, Version: wire.Version, Kind: uint8(wire.KindAccept), Flags: uint16(wire.FlagBroadcast),
-		Cluster: 0x1112131415161718, Group: 0x21222324, Length: 777, View: 0x3132333435363738, Op: 0x4142434445464748,
+		Cluster: 0x1112131415161718, Shard: 0x21222324, Length: 777, View: 0x3132333435363738, Op: 0x4142434445464748,
 		Chosen: 0x5152535455565758, Sender: 0x6162, Incarnation: 0x71727374, Mac: 0x8182838485868788,
 	}
 	if got != want {

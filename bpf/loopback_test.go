@@ -14,7 +14,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// A group on a loopback of its own, with tcx at ingress and egress:
+// A shard on a loopback of its own, with tcx at ingress and egress:
 //
 //	leader 127.0.0.1 ── egress: one copy per follower ──▶ ingress: 127.0.0.2, 127.0.0.3 store and reply
 //	   ▲                                                        │
@@ -22,7 +22,7 @@ import (
 //
 // The followers' sockets are open, but never read.
 
-// cluster is a group on one loopback, in one kernel.
+// cluster is a shard on one loopback, in one kernel.
 type cluster struct {
 	kernel  *Kernel
 	config  Config // the leader's
@@ -40,7 +40,7 @@ func newCluster(t *testing.T, n int) *cluster {
 		}
 		t.Cleanup(func() { conn.Close() })
 		c.sockets = append(c.sockets, conn)
-		s := open(t, c.kernel, Key{replicaAddr(i), testGroup})
+		s := open(t, c.kernel, Key{replicaAddr(i), testShard})
 		c.slots = append(c.slots, s)
 		if i > 0 {
 			if err := s.Arm(testConfig(n, wire.ReplicaID(i)), 0); err != nil {
@@ -67,7 +67,7 @@ func bodyOf(op wire.Op) []byte { return bytes.Repeat([]byte(fmt.Sprint(op, " "))
 // send sends an op to one replica, or with the broadcast flag to all.
 func (c *cluster) send(t *testing.T, to wire.Addr, op wire.Op, flags wire.Flags) {
 	t.Helper()
-	f := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Flags: flags, Cluster: testCluster, Group: testGroup,
+	f := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Flags: flags, Cluster: testCluster, Shard: testShard,
 		View: testView, Op: op, Incarnation: c.config.Members[0].Incarnation}, Body: bodyOf(op)}
 	if _, err := c.sockets[0].WriteToUDPAddrPort(seal(c.config, f), to); err != nil {
 		t.Fatal(err)

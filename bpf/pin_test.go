@@ -41,7 +41,7 @@ func readPinned(dir string, number uint64, view wire.View, last wire.Op) (got []
 func TestPinnedEntriesOutliveTheirSlot(t *testing.T) {
 	dir := filepath.Join(bpfDir(t), "slot")
 	k := loadKernelFor(t, Options{LogSlots: 4})
-	s, c := open(t, k, Key{replicaAddr(1), testGroup}), testConfig(3, 1)
+	s, c := open(t, k, Key{replicaAddr(1), testShard}), testConfig(3, 1)
 	number, err := s.Pin(dir)
 	if err != nil || number == 0 {
 		t.Fatalf("number %d: %v", number, err)
@@ -51,7 +51,7 @@ func TestPinnedEntriesOutliveTheirSlot(t *testing.T) {
 	}
 	put := func(op wire.Op, want model.Verdict) {
 		t.Helper()
-		if v, _ := hooks[0].run(t, k, toFollower(accept(c, testGroup, op, []byte("entry")))); v != want {
+		if v, _ := hooks[0].run(t, k, toFollower(accept(c, testShard, op, []byte("entry")))); v != want {
 			t.Errorf("op %d: verdict %d, want %d", op, v, want)
 		}
 	}
@@ -107,13 +107,13 @@ func TestCheckPins(t *testing.T) {
 func TestPinnedRecordThatIsBeingOverwritten(t *testing.T) {
 	dir := filepath.Join(bpfDir(t), "slot")
 	k := loadKernelFor(t, Options{LogSlots: 2})
-	s, c := open(t, k, Key{replicaAddr(1), testGroup}), testConfig(3, 1)
+	s, c := open(t, k, Key{replicaAddr(1), testShard}), testConfig(3, 1)
 	number, err := s.Pin(dir)
 	if err = errors.Join(err, s.Arm(c, 0)); err != nil {
 		t.Fatal(err)
 	}
 	for op := wire.Op(1); op <= 3; op++ {
-		hooks[0].run(t, k, toFollower(accept(c, testGroup, op, []byte("entry"))))
+		hooks[0].run(t, k, toFollower(accept(c, testShard, op, []byte("entry"))))
 		ops(s)
 		s.Release()
 	}

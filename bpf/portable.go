@@ -14,7 +14,7 @@ var (
 	// ErrUnproven reports that the programs can be attached, but did not see a packet. The error
 	// says why.
 	ErrUnproven = errors.New("bpf: the programs see no packets")
-	// ErrConfig reports that the programs do not support the group, for instance one with addresses
+	// ErrConfig reports that the programs do not support the shard, for instance one with addresses
 	// of both families. It can be served in user space.
 	ErrConfig = errors.New("bpf: the programs do not support this group")
 )

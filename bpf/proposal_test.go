@@ -19,7 +19,7 @@ import (
 func recorder(t testing.TB, logSlots int) (*Kernel, *Slot, Config) {
 	t.Helper()
 	k := loadKernelFor(t, Options{LogSlots: logSlots})
-	s, c := open(t, k, Key{replicaAddr(1), testGroup}), testConfig(3, 1)
+	s, c := open(t, k, Key{replicaAddr(1), testShard}), testConfig(3, 1)
 	c.Proposals, c.ClientKey = true, testClientKey
 	if err := s.Arm(c, 0); err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func proposal(c Config, seq uint64, cells ...wire.Cell) []byte {
 	}
 	c.Key = c.ClientKey
 	return packet(clientAddr, replicaAddr(1), seal(c, wire.Frame{Header: wire.Header{Kind: wire.KindPropose,
-		Cluster: c.Cluster, Group: testGroup, Sender: wire.ClientSender}, Body: p.Append(nil)}))
+		Cluster: c.Cluster, Shard: testShard, Sender: wire.ClientSender}, Body: p.Append(nil)}))
 }
 
 // proposals drains a slot and returns the numbers of the transactions.
@@ -205,7 +205,7 @@ func TestProposalsInABurst(t *testing.T) {
 func TestPinnedProposalsOutliveTheirSlot(t *testing.T) {
 	dir := bpfDir(t)
 	k := loadKernelFor(t, Options{LogSlots: 16})
-	s, c := open(t, k, Key{replicaAddr(1), testGroup}), testConfig(3, 1)
+	s, c := open(t, k, Key{replicaAddr(1), testShard}), testConfig(3, 1)
 	c.Proposals, c.ClientKey = true, testClientKey
 	number, err := s.Pin(dir)
 	if err != nil {
@@ -247,7 +247,7 @@ func TestPinnedProposalsOutliveTheirSlot(t *testing.T) {
 // A process that ends after any step of Take leaves all proposals that the programs have recorded.
 func TestAProcessEndsWhileItTakesCells(t *testing.T) {
 	k := loadKernelFor(t, Options{LogSlots: 16})
-	s, c := open(t, k, Key{replicaAddr(1), testGroup}), testConfig(3, 1)
+	s, c := open(t, k, Key{replicaAddr(1), testShard}), testConfig(3, 1)
 	c.Proposals, c.ClientKey = true, testClientKey
 	dir := bpfDir(t)
 	number, err := s.Pin(dir)

@@ -35,7 +35,7 @@ func TestModelAndProgramsAgreeOnReads(t *testing.T) {
 		machine := model.NewMachine(1)
 		machine.TableLines, machine.TableKey = twinLines, k.reads.header.of[0].Key
 		w := &readTwins{reading: newReading(t, k, f), twins: twins{t: t, rng: rand.New(rand.NewPCG(uint64(seed), 2)), family: f, machine: machine}}
-		w.model = machine.Open(model.Key{Addr: f.addr(replicaAddr(0)), Group: testGroup})
+		w.model = machine.Open(model.Key{Addr: f.addr(replicaAddr(0)), Shard: testShard})
 		w.beginBoth(t)
 		for range 8000 {
 			w.step(t)

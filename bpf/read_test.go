@@ -55,7 +55,7 @@ func (r *cachedRead) key(c *Config) wire.Key {
 
 func (r *cachedRead) frame(c *Config) wire.Frame {
 	proofs := wire.NewAddressProofs(wire.NewKey(c.ProofKey))
-	f := wire.Frame{Header: wire.Header{Kind: wire.KindCachedRead, Cluster: c.Cluster, Group: testGroup, Sender: wire.ClientSender,
+	f := wire.Frame{Header: wire.Header{Kind: wire.KindCachedRead, Cluster: c.Cluster, Shard: testShard, Sender: wire.ClientSender,
 		Chosen: proofs.InStep(r.from, r.step)}, Body: r.Head.Append(nil)}
 	if !r.ticket.Clear() {
 		sealing.MaskTag(r.key(c), f.Body)
@@ -100,7 +100,7 @@ type reading struct {
 }
 
 func newReading(t *testing.T, k *Kernel, f *family) *reading {
-	l := &reading{kernel: k, family: f, config: readConfig(f), slot: f.open(t, k, replicaAddr(0), testGroup)}
+	l := &reading{kernel: k, family: f, config: readConfig(f), slot: f.open(t, k, replicaAddr(0), testShard)}
 	l.begin(t)
 	return l
 }

@@ -15,7 +15,7 @@ func TestSilentEntries(t *testing.T) {
 		t.Run(h.name, func(t *testing.T) {
 			k, s, c := follower(t, 8, 4)
 			entry := func(kind wire.Kind, op wire.Op, flags wire.Flags) []byte {
-				return seal(c, wire.Frame{Header: wire.Header{Kind: kind, Flags: flags, Cluster: c.Cluster, Group: testGroup,
+				return seal(c, wire.Frame{Header: wire.Header{Kind: kind, Flags: flags, Cluster: c.Cluster, Shard: testShard,
 					View: c.View, Op: op, Incarnation: c.Members[0].Incarnation}})
 			}
 			unsealed := entry(wire.KindAccept, 7, 0)

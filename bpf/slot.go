@@ -12,16 +12,16 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// Key identifies a slot. It handles the group's packets to and from the address.
+// Key identifies a slot. It handles the shard's packets to and from the address.
 type Key struct {
 	Addr  wire.Addr
-	Group wire.GroupID
+	Shard wire.ShardID
 }
 
-func (k Key) String() string { return fmt.Sprintf("%v at %v", k.Group, k.Addr) }
+func (k Key) String() string { return fmt.Sprintf("%v at %v", k.Shard, k.Addr) }
 
 var (
-	// ErrTaken reports that the address and group have a slot already, or that no slot is free.
+	// ErrTaken reports that the address and shard have a slot already, or that no slot is free.
 	ErrTaken = errors.New("bpf: slot taken")
 	// ErrExhausted reports that a slot cannot be armed again, because its generations or ops
 	// approach the limit of the state word. A new slot has new generations.
@@ -58,7 +58,7 @@ type Slot struct {
 
 	// leadBase is the op to which the leader's cells are relative since the last Lead.
 	leadBase epochBase
-	members  int // of the group that the slot leads
+	members  int // of the shard that the slot leads
 	self     wire.ReplicaID
 }
 

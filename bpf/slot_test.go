@@ -20,14 +20,14 @@ import (
 
 func TestOpen(t *testing.T) {
 	k := loadKernelFor(t, Options{LogSlots: 1})
-	key := Key{replicaAddr(1), testGroup}
+	key := Key{replicaAddr(1), testShard}
 	s := open(t, k, key)
 	if _, err := k.Open(key); !errors.Is(err, ErrTaken) {
 		t.Errorf("opened twice: %v", err)
 	}
-	open(t, k, Key{replicaAddr(1), testGroup + 1}) // another group at one address
+	open(t, k, Key{replicaAddr(1), testShard + 1}) // another shard at one address
 	for _, addr := range []string{"[2001:db8::1]:7100", "[::1%lo]:7100", "203.0.113.1:7100", "127.0.0.1:0"} {
-		if _, err := k.Open(Key{netip.MustParseAddrPort(addr), testGroup}); !errors.Is(err, ErrConfig) {
+		if _, err := k.Open(Key{netip.MustParseAddrPort(addr), testShard}); !errors.Is(err, ErrConfig) {
 			t.Errorf("opened at %s: %v", addr, err)
 		}
 	}
@@ -49,7 +49,7 @@ func TestPlacesAreUsedAgain(t *testing.T) {
 	k := loadKernelFor(t, Options{LogSlots: 4})
 	var last armGeneration
 	for range 20 {
-		s, err := k.Open(Key{replicaAddr(1), testGroup})
+		s, err := k.Open(Key{replicaAddr(1), testShard})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,7 +67,7 @@ func TestPlacesAreUsedAgain(t *testing.T) {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
-		v, _ := hooks[0].run(t, k, toFollower(accept(testConfig(3, 1), testGroup, 10, nil)))
+		v, _ := hooks[0].run(t, k, toFollower(accept(testConfig(3, 1), testShard, 10, nil)))
 		if v != model.Pass {
 			t.Fatalf("a closed slot: verdict %d", v)
 		}
@@ -117,7 +117,7 @@ func TestWordsComeToTheirEnd(t *testing.T) {
 	s.cursor, s.claimed = opMax-1, nil
 	for i, want := range []model.Verdict{model.Answer, model.Pass} {
 		op := base + wire.Op(opMax) + wire.Op(i)
-		if v, _ := hooks[i].run(t, k, toFollower(accept(c, testGroup, op, nil))); v != want {
+		if v, _ := hooks[i].run(t, k, toFollower(accept(c, testShard, op, nil))); v != want {
 			t.Errorf("op %d: verdict %d, want %d", op-base, v, want)
 		}
 	}
@@ -138,7 +138,7 @@ func TestWordsComeToTheirEnd(t *testing.T) {
 
 func TestArmBeforeDrainPanics(t *testing.T) {
 	k, s, c := follower(t, 4, 0)
-	hooks[0].run(t, k, toFollower(accept(c, testGroup, 1, nil)))
+	hooks[0].run(t, k, toFollower(accept(c, testShard, 1, nil)))
 	for _, fence := range []bool{false, true} {
 		if fence {
 			s.Fence()
@@ -195,7 +195,7 @@ func BenchmarkPrograms(b *testing.B) {
 				measure(b, k, h, func() []byte {
 					op++
 					s.Drain(func(wire.Frame) {})
-					return toFollower(accept(c, testGroup, op, make([]byte, size)))
+					return toFollower(accept(c, testShard, op, make([]byte, size)))
 				})
 			})
 		}

@@ -57,10 +57,10 @@ func open(t testing.TB, k *Kernel, key Key) *Slot {
 	return s
 }
 
-// The group of the tests: replica i at 127.0.0.(1+i):7100.
+// The shard of the tests: replica i at 127.0.0.(1+i):7100.
 const (
 	testCluster = wire.ClusterID(0xc1)
-	testGroup   = wire.GroupID(7)
+	testShard   = wire.ShardID(7)
 	testView    = wire.View(6)
 )
 
@@ -84,17 +84,17 @@ func testConfig(n int, self wire.ReplicaID) Config {
 }
 
 // accept returns the leader's Accept for an op, with its MAC.
-func accept(c Config, group wire.GroupID, op wire.Op, body []byte) []byte {
+func accept(c Config, shard wire.ShardID, op wire.Op, body []byte) []byte {
 	return seal(c, wire.Frame{Header: wire.Header{
-		Kind: wire.KindAccept, Cluster: c.Cluster, Group: group, View: c.View, Op: op, Chosen: op - 1,
+		Kind: wire.KindAccept, Cluster: c.Cluster, Shard: shard, View: c.View, Op: op, Chosen: op - 1,
 		Sender: c.Leader, Incarnation: c.Members[c.Leader].Incarnation,
 	}, Body: body})
 }
 
 // accepted returns a follower's acknowledgement, with its MAC.
-func accepted(c Config, group wire.GroupID, from wire.ReplicaID, op wire.Op) []byte {
+func accepted(c Config, shard wire.ShardID, from wire.ReplicaID, op wire.Op) []byte {
 	return seal(c, wire.Frame{Header: wire.Header{
-		Kind: wire.KindAccepted, Cluster: c.Cluster, Group: group, View: c.View, Op: op,
+		Kind: wire.KindAccepted, Cluster: c.Cluster, Shard: shard, View: c.View, Op: op,
 		Sender: from, Incarnation: c.Members[from].Incarnation,
 	}})
 }

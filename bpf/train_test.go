@@ -24,12 +24,12 @@ func piecesOf(frame []byte, limit int) [][]byte {
 func TestTrains(t *testing.T) {
 	k, s, c := follower(t, 64, 0)
 	machine := model.NewMachine(64)
-	twin := machine.Open(model.Key{Addr: replicaAddr(1), Group: testGroup})
+	twin := machine.Open(model.Key{Addr: replicaAddr(1), Shard: testShard})
 	twin.Arm(toModel(c), 0)
 	body, op := bytes.Repeat([]byte("abcdefg"), 300), wire.Op(1)
 	stores := func(change func(pieces [][]byte) [][]byte) bool {
 		t.Helper()
-		frame := accept(c, testGroup, op, body)
+		frame := accept(c, testShard, op, body)
 		pieces := change(piecesOf(frame, 800))
 		in := toFollower(slices.Concat(pieces...))
 		got, out := hooks[1].run(t, k, in)
@@ -81,7 +81,7 @@ func TestBroadcastOfTrains(t *testing.T) {
 	namespace(t)
 	k, s, c := leader(t, 3, 1)
 	machine := model.NewMachine(1)
-	twin := machine.Open(model.Key{Addr: replicaAddr(0), Group: testGroup})
+	twin := machine.Open(model.Key{Addr: replicaAddr(0), Shard: testShard})
 	twin.Lead(toModel(c), make([]wire.Op, 3), 1)
 	for member := wire.ReplicaID(1); member < 3; member++ {
 		twin.Neighbours[member] = &model.Hardware{2, 0, 0, 0, 0, byte(member)}
@@ -97,7 +97,7 @@ func TestBroadcastOfTrains(t *testing.T) {
 		return out
 	}
 	const flagsAt = 6
-	frame := accept(c, testGroup, 1, bytes.Repeat([]byte("abcdefg"), 300))
+	frame := accept(c, testShard, 1, bytes.Repeat([]byte("abcdefg"), 300))
 	want := slices.Concat(piecesOf(frame, 800)...)
 	frame[flagsAt] |= byte(wire.FlagBroadcast)
 	p := piecesOf(frame, 800)
@@ -129,7 +129,7 @@ func TestCopiesOfTrainsHaveTheirPseudoHeader(t *testing.T) {
 			c.Members[i].Addr = f.addr(wiredAddr(i))
 		}
 		k, machine, self := loadKernelFor(t, Options{LogSlots: 1}), model.NewMachine(1), c.Members[0].Addr
-		s, twin := f.open(t, k, wiredAddr(0), testGroup), machine.Open(model.Key{Addr: self, Group: testGroup})
+		s, twin := f.open(t, k, wiredAddr(0), testShard), machine.Open(model.Key{Addr: self, Shard: testShard})
 		if err := s.Lead(c, make([]wire.Op, 3), 1); err != nil {
 			t.Fatal(err)
 		}
@@ -142,7 +142,7 @@ func TestCopiesOfTrainsHaveTheirPseudoHeader(t *testing.T) {
 		pseudo := func(p []byte) uint16 {
 			return fold(sum(p[udp-self.Addr().BitLen()/4:udp]) + unix.IPPROTO_UDP + uint32(len(p)-udp))
 		}
-		frame := accept(c, testGroup, 1, make([]byte, 2000))
+		frame := accept(c, testShard, 1, make([]byte, 2000))
 		frame[6] |= byte(wire.FlagBroadcast)
 		in := packet(self, c.Members[1].Addr, slices.Concat(piecesOf(frame, 800)...))
 		binary.BigEndian.PutUint16(in[udp+6:], pseudo(in))
@@ -158,13 +158,13 @@ func TestCopiesOfTrainsHaveTheirPseudoHeader(t *testing.T) {
 func TestATrainOfOpZeroIsATest(t *testing.T) {
 	k, s, c := follower(t, 64, 0)
 	machine := model.NewMachine(64)
-	machine.Open(model.Key{Addr: replicaAddr(1), Group: testGroup}).Arm(toModel(c), 0)
+	machine.Open(model.Key{Addr: replicaAddr(1), Shard: testShard}).Arm(toModel(c), 0)
 	for _, test := range []struct {
 		nonce  wire.Op
 		damage byte
 		want   model.Verdict
 	}{{1<<63 | 5, 0, model.Answer}, {1<<63 | 5, 1, model.Pass}, {5, 0, model.Pass}} {
-		f, _, _, _ := wire.Parse(accept(c, testGroup, 0, make([]byte, 1400)))
+		f, _, _, _ := wire.Parse(accept(c, testShard, 0, make([]byte, 1400)))
 		f.Chosen = test.nonce
 		frame := seal(c, f)
 		frame[1000] ^= test.damage
@@ -183,7 +183,7 @@ func TestAnUnansweredTrainIsPassedUp(t *testing.T) {
 	changeTail, noMemory := []byte{0x85, 0, 0, 0, 38, 0, 0, 0}, []byte{0xb7, 0, 0, 0, 0xf4, 0xff, 0xff, 0xff} // call 38; r0 = -ENOMEM
 	_KernelBytes = bytes.ReplaceAll(object, changeTail, noMemory)
 	k, s, c := follower(t, 64, 0)
-	in := toFollower(slices.Concat(piecesOf(accept(c, testGroup, 1, make([]byte, 2000)), 800)...))
+	in := toFollower(slices.Concat(piecesOf(accept(c, testShard, 1, make([]byte, 2000)), 800)...))
 	if got, out := hooks[1].run(t, k, in); got != model.Pass || !bytes.Equal(out, in) || len(ops(s)) != 1 {
 		t.Errorf("verdict %d, and %d of %d bytes", got, len(out), len(in))
 	}

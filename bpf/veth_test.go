@@ -25,7 +25,7 @@ import (
 // checksum. Some tests read the packets that the programs rewrite from ordinary sockets, so that
 // the system verifies the checksums.
 
-// wired is a group on that veth. Each side has a goroutine that runs in its namespace.
+// wired is a shard on that veth. Each side has a goroutine that runs in its namespace.
 type wired struct {
 	family    *family
 	kernel    *Kernel
@@ -121,7 +121,7 @@ func (w *wired) populate(t *testing.T) {
 			return
 		}
 		w.sockets[i] = conn
-		if w.slots[i], err = w.kernel.Open(Key{w.addr(i), testGroup}); err != nil {
+		if w.slots[i], err = w.kernel.Open(Key{w.addr(i), testShard}); err != nil {
 			t.Error(err)
 		}
 	}
@@ -170,7 +170,7 @@ func (w *wired) begin(t *testing.T, last wire.Op) {
 
 func (w *wired) send(t *testing.T, to int, op wire.Op, flags wire.Flags) {
 	t.Helper()
-	f := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Flags: flags, Cluster: testCluster, Group: testGroup,
+	f := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Flags: flags, Cluster: testCluster, Shard: testShard,
 		View: testView, Op: op, Incarnation: w.config.Members[0].Incarnation}, Body: bodyOf(op)}
 	if _, err := w.sockets[0].WriteToUDPAddrPort(seal(w.config, f), w.addr(to)); err != nil {
 		t.Fatal(err)

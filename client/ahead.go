@@ -29,7 +29,7 @@ const (
 type readAhead struct {
 	layout *slots.Layout
 	// covered has the ranges of the pages of each shard, in order. values has their keys.
-	covered     map[wire.GroupID][]txn.Range
+	covered     map[wire.ShardID][]txn.Range
 	values      map[string]txn.Value
 	keys, bytes int
 }
@@ -48,7 +48,7 @@ func (t *Txn) takeAhead(ctx context.Context, keys []string) ([]string, error) {
 	if l := t.c.conn.Layout(); t.at != 0 && l.ChangedSince(int64(t.at)) {
 		return keys, nil
 	} else if t.bulk.ahead == nil || t.bulk.ahead.layout != l {
-		t.bulk.ahead = &readAhead{layout: l, covered: map[wire.GroupID][]txn.Range{}, values: map[string]txn.Value{}}
+		t.bulk.ahead = &readAhead{layout: l, covered: map[wire.ShardID][]txn.Range{}, values: map[string]txn.Value{}}
 	}
 	for ; len(keys) > 0; keys = keys[1:] {
 		v, ok, err := t.bulk.ahead.get(ctx, t, keys[0])
@@ -79,7 +79,7 @@ func (a *readAhead) get(ctx context.Context, t *Txn, key string) (v txn.Value, o
 	if a.keys > aheadFactor*(t.bulk.smallReads-aheadAfter) || a.bytes >= aheadBytes {
 		return v, false, nil
 	}
-	page := coordinator.Page{Group: g, ScanRequest: txn.ScanRequest{Start: []byte(key), Limit: txn.MaxReadKeys, Time: t.at, TimeOfDay: t.timeOfDay}}
+	page := coordinator.Page{Shard: g, ScanRequest: txn.ScanRequest{Start: []byte(key), Limit: txn.MaxReadKeys, Time: t.at, TimeOfDay: t.timeOfDay}}
 	if i < len(ranges) {
 		page.End = ranges[i].Start
 	}

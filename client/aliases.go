@@ -24,7 +24,7 @@ type (
 	// TxnStatus is the state of a transaction at a shard.
 	TxnStatus = txn.Status
 	// ShardNumber is the shard of a [Cause].
-	ShardNumber = wire.GroupID
+	ShardNumber = wire.ShardID
 )
 
 // The types of the layout in a [ClusterStatus].
@@ -34,7 +34,7 @@ type (
 	// Node is the name and the address of a node.
 	Node = topology.Node
 	// Shard has the members of a shard.
-	Shard = topology.Group
+	Shard = topology.Shard
 	// ShardID is the number of a shard in a [Topology].
 	ShardID = topology.ID
 	// SlotMap assigns keys to shards.

@@ -199,7 +199,7 @@ func (b *buffer) inOneShard(c *Client) bool {
 		return g != only[0]
 	}
 	return !slices.ContainsFunc(b.entries, func(e entry) bool { return differs(c.ShardOf(e.key)) }) &&
-		!slices.ContainsFunc(b.scanned(), func(p coordinator.Part) bool { return differs(uint32(p.Group)) })
+		!slices.ContainsFunc(b.scanned(), func(p coordinator.Part) bool { return differs(uint32(p.Shard)) })
 }
 
 // locks returns a function that reports whether the commit would lock a key. It locks none in its
@@ -215,13 +215,13 @@ func (b *buffer) locks(c *Client) func(key string) bool {
 	return func(key string) bool { return !ok || c.ShardOf(key) != uint32(last) }
 }
 
-// scanned returns the ranges that the transaction has read, by group.
+// scanned returns the ranges that the transaction has read, by shard.
 func (b *buffer) scanned() []coordinator.Part {
 	var parts []coordinator.Part
 	for _, cur := range b.cursors {
 		for i := range cur.shards {
 			if ranges := cur.locks.cutFrom(cur.passed(&cur.shards[i])...); len(ranges) > 0 {
-				parts = append(parts, coordinator.Part{Group: cur.shards[i].next.Group, Work: txn.Work{Ranges: ranges}})
+				parts = append(parts, coordinator.Part{Shard: cur.shards[i].next.Shard, Work: txn.Work{Ranges: ranges}})
 			}
 		}
 	}
@@ -278,7 +278,7 @@ func (b *buffer) setSums(l *slots.Layout, sums []int64) {
 			added = append(added, e)
 		}
 	}
-	owner := func(e *entry) wire.GroupID { g, _ := l.Of([]byte(e.key)); return g }
+	owner := func(e *entry) wire.ShardID { g, _ := l.Of([]byte(e.key)); return g }
 	slices.SortStableFunc(added, func(a, b *entry) int { return cmp.Compare(owner(a), owner(b)) })
 	for i, e := range added {
 		e.write = txn.Write{Value: txn.Number(sums[i])}

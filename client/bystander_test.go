@@ -86,7 +86,7 @@ func (s *service) crowd(n int, call func(name string) error) (succeeded *atomic.
 }
 
 func (s *service) cut(shard int) {
-	s.on(shard, func(g *fakeGroup) { g.filter = func(wire.Kind) bool { return false } })
+	s.on(shard, func(g *fakeShard) { g.filter = func(wire.Kind) bool { return false } })
 }
 
 func (s *service) write(ctx context.Context, name string, bytes int, shards ...int) error {
@@ -181,7 +181,7 @@ var bystanders = []struct {
 		return s.bystander(20 * time.Millisecond)
 	}},
 	{"reads without answers at the same shard", "overdue-calls-stay renewal-waits-in-line", func(s *service) error {
-		s.on(0, func(g *fakeGroup) {
+		s.on(0, func(g *fakeShard) {
 			g.drop = func(f wire.Frame) bool { return bytes.Contains(f.Body, []byte("crowd")) }
 		})
 		s.crowd(client.WindowCalls, func(name string) error { return s.read(s.ctx, name, 0) })
@@ -204,11 +204,11 @@ var bystanders = []struct {
 	{"bulk reads on a full link", "read-size-unlearned", func(s *service) error {
 		const readers = 4*client.WindowCalls + 100
 		must(s.t, s.write(s.ctx, "large", 17_000, 0))
-		s.on(0, func(g *fakeGroup) { g.SetCanSend(func(wire.Addr, int) bool { return false }) })
+		s.on(0, func(g *fakeShard) { g.SetCanSend(func(wire.Addr, int) bool { return false }) })
 		read := s.crowd(readers, func(string) error { return s.read(s.ctx, "large", 0) })
 		time.Sleep(1100 * time.Millisecond)
 		err := s.bystander(400 * time.Millisecond)
-		s.on(0, func(g *fakeGroup) { g.SetCanSend(nil) })
+		s.on(0, func(g *fakeShard) { g.SetCanSend(nil) })
 		time.Sleep(5 * time.Second)
 		if read.Load() != readers {
 			return fmt.Errorf("only %d large values are read", read.Load())

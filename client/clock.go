@@ -64,11 +64,11 @@ func touchAny(ctx context.Context, c *Client, op Op) (err error) {
 
 // touch makes shards answer, if a layout has their versions. It scans a range without keys, because
 // every user may do that.
-func (c *Client) touch(ctx context.Context, op Op, l *slots.Layout, linearizable bool, groups ...wire.GroupID) error {
+func (c *Client) touch(ctx context.Context, op Op, l *slots.Layout, linearizable bool, shards ...wire.ShardID) error {
 	k, bound := c.conn.NewCall(conn.Scan), []byte("now")
 	k.Layout = l
-	for _, g := range groups {
-		k.Pages = append(k.Pages, coordinator.Page{Group: g, ScanRequest: txn.ScanRequest{Start: bound, End: bound, Linearizable: linearizable}})
+	for _, g := range shards {
+		k.Pages = append(k.Pages, coordinator.Page{Shard: g, ScanRequest: txn.ScanRequest{Start: bound, End: bound, Linearizable: linearizable}})
 	}
 	if err := c.do(ctx, k, op.Name, op.Key); err != nil {
 		return err

@@ -13,7 +13,7 @@ func TestNowForAKey(t *testing.T) {
 	db := f.open()
 	keys := []string{f.keyAt(0, "x"), f.keyAt(1, "y")}
 	for _, ahead := range []time.Duration{24 * time.Hour, 0} {
-		f.on(0, func(g *fakeGroup) { g.ahead = ahead })
+		f.on(0, func(g *fakeShard) { g.ahead = ahead })
 		for _, key := range keys {
 			if err := db.Put(ctx, key, nil); err != nil {
 				t.Fatal(err)
@@ -36,7 +36,7 @@ func TestAnAnswerWithoutTheTimeIsAskedAgain(t *testing.T) {
 		"Staleness": func(db *client.Client) error { return db.View(ctx, inSteps("k"), client.Staleness(time.Nanosecond)) },
 	} {
 		db := f.open()
-		f.on(0, func(g *fakeGroup) { g.timeless = 2 })
+		f.on(0, func(g *fakeShard) { g.timeless = 2 })
 		if err := call(db); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -15,9 +15,9 @@ import (
 func TestCloseEndsSessionsThatWereRequestedTwice(t *testing.T) {
 	f := newFake(t, 3)
 	db := f.open()
-	for i := range f.groups {
+	for i := range f.shards {
 		seen := 0
-		f.on(i, func(g *fakeGroup) {
+		f.on(i, func(g *fakeShard) {
 			g.filter = func(k wire.Kind) bool {
 				if k == wire.KindOpenSession {
 					seen++
@@ -38,11 +38,11 @@ func TestCloseEndsTheSessionsOfShardsThatAnswer(t *testing.T) {
 	cfg.CloseWait = 10 * time.Millisecond
 	db, err := client.Open(within(t, patience), cfg)
 	must(t, err)
-	for i := range f.groups {
+	for i := range f.shards {
 		must(t, db.Put(within(t, patience), f.keyAt(i, "k"), nil))
 	}
 	var sent atomic.Bool
-	f.on(1, func(g *fakeGroup) { g.filter = func(wire.Kind) bool { sent.Store(true); return false } })
+	f.on(1, func(g *fakeShard) { g.filter = func(wire.Kind) bool { sent.Store(true); return false } })
 	ended := make(chan error)
 	go func() { ended <- db.Put(context.Background(), f.keyAt(1, "k"), nil) }()
 	eventually(t, "the write is under way", sent.Load)

@@ -11,8 +11,8 @@ import (
 
 // sessions counts the open sessions of all shards.
 func (f *fake) sessions() (n int) {
-	for i := range f.groups {
-		f.on(i, func(g *fakeGroup) { n += g.Stats().Sessions })
+	for i := range f.shards {
+		f.on(i, func(g *fakeShard) { n += g.Stats().Sessions })
 	}
 	return n
 }
@@ -49,8 +49,8 @@ func TestCloseWaitsForNobodyToTakeNote(t *testing.T) {
 	db, err := client.Open(ctx, cfg)
 	must(t, err)
 	must(t, db.Put(ctx, "k", nil))
-	for i := range f.groups {
-		f.on(i, func(g *fakeGroup) { g.filter = func(k wire.Kind) bool { return k != wire.KindEndSession } })
+	for i := range f.shards {
+		f.on(i, func(g *fakeShard) { g.filter = func(k wire.Kind) bool { return k != wire.KindEndSession } })
 	}
 	began := time.Now()
 	must(t, db.Close())

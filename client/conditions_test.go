@@ -116,7 +116,7 @@ func TestAnEarlierConditionWaitsForItsShard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOrder(t)
 		must(t, o.db.Put(t.Context(), o.marker, nil))
-		o.on(0, func(g *fakeGroup) { g.filter = func(wire.Kind) bool { return false } })
+		o.on(0, func(g *fakeShard) { g.filter = func(wire.Kind) bool { return false } })
 		err := o.pay(within(t, 3*time.Second))
 		if !errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrConditionFailed) || asError(t, err).Shard != 0 {
 			t.Errorf("during the outage: %v", err)
@@ -132,7 +132,7 @@ func TestALaterConditionIsNotAwaited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOrder(t)
 		must(t, o.db.Put(t.Context(), o.marker, nil))
-		o.on(1, func(g *fakeGroup) { g.filter = func(wire.Kind) bool { return false } })
+		o.on(1, func(g *fakeShard) { g.filter = func(wire.Kind) bool { return false } })
 		if err := o.pay(within(t, patience)); !errors.Is(err, client.ErrConditionFailed) || asError(t, err).Key != o.marker {
 			t.Error(err)
 		}
@@ -149,7 +149,7 @@ func changeAfterTheNo(t *testing.T) (wrong string) {
 			return fr.Kind == wire.KindRead || fr.Kind == wire.KindPrepare && !strings.Contains(string(fr.Body), "refund")
 		}
 		for g := range 2 {
-			o.on(g, func(at *fakeGroup) {
+			o.on(g, func(at *fakeShard) {
 				at.drop = func(fr wire.Frame) bool { return ours(fr) && (g == 0 || fr.Kind == wire.KindRead) }
 			})
 		}
@@ -160,7 +160,7 @@ func changeAfterTheNo(t *testing.T) (wrong string) {
 				t.Error(err)
 			}
 			for g := range 2 {
-				o.on(g, func(g *fakeGroup) { g.drop = nil })
+				o.on(g, func(g *fakeShard) { g.drop = nil })
 			}
 		})
 		err := o.pay(ctx)

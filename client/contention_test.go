@@ -20,7 +20,7 @@ func TestARetryWaitsForAllItsKeysAtOnce(t *testing.T) {
 		f := newFake(t, 1)
 		db, runs := f.open(), 0
 		var reads []txn.ReadRequest
-		f.on(0, func(g *fakeGroup) {
+		f.on(0, func(g *fakeShard) {
 			g.watch = func(fr wire.Frame) {
 				var r txn.ReadRequest
 				if fr.Kind == wire.KindRead && txn.ReadRequestBody.Decode(fr.Body, &r) == nil && r.ForUpdate &&
@@ -41,7 +41,7 @@ func TestARetryWaitsForAllItsKeysAtOnce(t *testing.T) {
 			}
 			return errors.Join(err, tx.Put(ctx, "b", nil))
 		})
-		f.on(0, func(*fakeGroup) {
+		f.on(0, func(*fakeShard) {
 			if err != nil || len(reads) != 2 || reads[0].Age != 0 || reads[1].Age < wire.Duration(think) || len(reads[1].Keys) != 2 {
 				t.Errorf("%v: the reads for update are %+v, %v", calls, reads, err)
 			}

@@ -65,11 +65,11 @@ func (c *Client) Copies(ctx context.Context) ([]Copy, error) {
 // findCopies asks all shards once. It also returns the replicas that have not answered, of the
 // shards without a leader.
 func (c *Client) findCopies(ctx context.Context) ([]Copy, []replicaAt, error) {
-	_, groups := c.holders(ctx, slots.All(), 0)
-	found := make([]*Copy, len(groups))
-	silent := make([][]replicaAt, len(groups))
-	errs := make([]error, len(groups))
-	env.Each(c.env, len(groups), func(i int) { found[i], silent[i], errs[i] = c.copyOf(ctx, groups[i]) })
+	_, shards := c.holders(ctx, slots.All(), 0)
+	found := make([]*Copy, len(shards))
+	silent := make([][]replicaAt, len(shards))
+	errs := make([]error, len(shards))
+	env.Each(c.env, len(shards), func(i int) { found[i], silent[i], errs[i] = c.copyOf(ctx, shards[i]) })
 	if err := errors.Join(errs...); err != nil {
 		return nil, nil, err
 	}
@@ -83,8 +83,8 @@ func (c *Client) findCopies(ctx context.Context) ([]Copy, []replicaAt, error) {
 }
 
 // copyOf returns the latest copy of a shard, or nil if the shard has a leader.
-func (c *Client) copyOf(ctx context.Context, g wire.GroupID) (_ *Copy, silent []replicaAt, _ error) {
-	page := coordinator.Page{Group: g, ScanRequest: txn.ScanRequest{Limit: 1, Linearizable: true}} // a leader may have just lost its followers
+func (c *Client) copyOf(ctx context.Context, g wire.ShardID) (_ *Copy, silent []replicaAt, _ error) {
+	page := coordinator.Page{Shard: g, ScanRequest: txn.ScanRequest{Limit: 1, Linearizable: true}} // a leader may have just lost its followers
 	_, err := c.pageWithin(ctx, times.LeaderWait, page)
 	if err == nil || !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrDataLoss) || errors.Is(err, link.ErrRestoring) || ctx.Err() != nil {
 		return nil, nil, err
@@ -128,23 +128,23 @@ func (c *Client) pageWithin(ctx context.Context, wait time.Duration, page coordi
 
 // holders is [Client.owners] for a cluster in which a move may never end, because one of its shards
 // has no leader. After a short wait it returns all shards, since any of them may be the target.
-func (c *Client) holders(ctx context.Context, of slots.Set, at txn.Timestamp) (*slots.Layout, []wire.GroupID) {
+func (c *Client) holders(ctx context.Context, of slots.Set, at txn.Timestamp) (*slots.Layout, []wire.ShardID) {
 	ctx, cancel := c.env.WithTimeout(ctx, times.LeaderWait)
 	defer cancel()
-	l, groups, err := c.owners(ctx, "scan", of, at)
+	l, shards, err := c.owners(ctx, "scan", of, at)
 	if err == nil {
-		return l, groups
+		return l, shards
 	}
-	groups = nil
-	for g := range wire.GroupID(l.Shards()) {
+	shards = nil
+	for g := range wire.ShardID(l.Shards()) {
 		if !l.Fact(g).Removed {
-			groups = append(groups, g)
+			shards = append(shards, g)
 		}
 	}
-	return l, groups
+	return l, shards
 }
 
-func hasCopy(copies []Copy, g wire.GroupID) bool {
+func hasCopy(copies []Copy, g wire.ShardID) bool {
 	return slices.ContainsFunc(copies, func(held Copy) bool { return held.Shard == uint32(g) })
 }
 
@@ -154,9 +154,9 @@ func (c *cursor) dropForeign(s *shardCursor) {
 	if !s.next.Copy {
 		return
 	}
-	own := c.layout.Fact(s.next.Group)
+	own := c.layout.Fact(s.next.Shard)
 	var taken slots.Set
-	for g := range wire.GroupID(c.layout.Shards()) {
+	for g := range wire.ShardID(c.layout.Shards()) {
 		if other := c.layout.Fact(g); other.Changed > own.Changed {
 			taken = taken.Union(other.Slots)
 		} else {
@@ -185,10 +185,10 @@ func (c *cursor) readCopies() {
 		return
 	}
 	slices.SortStableFunc(c.shards, func(a, b shardCursor) int {
-		return cmp.Compare(c.layout.Fact(b.next.Group).Changed, c.layout.Fact(a.next.Group).Changed)
+		return cmp.Compare(c.layout.Fact(b.next.Shard).Changed, c.layout.Fact(a.next.Shard).Changed)
 	})
 	for _, held := range c.copies {
-		i := slices.IndexFunc(c.shards, func(s shardCursor) bool { return s.next.Group == wire.GroupID(held.Shard) })
+		i := slices.IndexFunc(c.shards, func(s shardCursor) bool { return s.next.Shard == wire.ShardID(held.Shard) })
 		if i < 0 {
 			continue // the range has no keys there
 		}
@@ -203,5 +203,5 @@ func (s *shardCursor) checkCopy(page *txn.ScanReply) error {
 	if !s.next.Copy || page.At == s.copyAt {
 		return nil
 	}
-	return newError("scan", "", ErrUnavailable, fmt.Errorf("shard %d has changed: it seems to have a leader again; take a new snapshot", s.next.Group))
+	return newError("scan", "", ErrUnavailable, fmt.Errorf("shard %d has changed: it seems to have a leader again; take a new snapshot", s.next.Shard))
 }

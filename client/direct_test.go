@@ -27,7 +27,7 @@ func TestALoopThatSleepsIsWokenForWhatIsDue(t *testing.T) {
 		must(t, ctx.Err())
 	}
 	var lost atomic.Int32
-	f.on(0, func(g *fakeGroup) {
+	f.on(0, func(g *fakeShard) {
 		g.filter = func(k wire.Kind) bool { return k != wire.KindRead || lost.Add(1) > 1 }
 	})
 	if v, err := db.Get(ctx, "k"); err != nil || string(v) != "v" {
@@ -57,7 +57,7 @@ func TestAParkedLoopTakesOver(t *testing.T) {
 	ctx := within(t, patience)
 	db := parked(ctx, t, f)
 	var lost atomic.Int32
-	f.on(0, func(g *fakeGroup) {
+	f.on(0, func(g *fakeShard) {
 		g.filter = func(k wire.Kind) bool { return k != wire.KindRead || lost.Add(1) > 1 }
 	})
 	if v, err := db.Get(ctx, "k"); err != nil || string(v) != "v" || lost.Load() < 2 {
@@ -65,7 +65,7 @@ func TestAParkedLoopTakesOver(t *testing.T) {
 	}
 
 	db = parked(ctx, t, f)
-	f.on(0, func(g *fakeGroup) { g.filter = func(k wire.Kind) bool { return k != wire.KindRead } })
+	f.on(0, func(g *fakeShard) { g.filter = func(k wire.Kind) bool { return k != wire.KindRead } })
 	canceled, cancel := context.WithCancel(ctx)
 	time.AfterFunc(20*time.Millisecond, cancel)
 	if _, err := db.Get(canceled, "k"); !errors.Is(err, context.Canceled) {
@@ -81,7 +81,7 @@ func TestAParkedLoopRepeatsTheOutcome(t *testing.T) {
 	db := parked(ctx, t, f)
 	var commits atomic.Int32
 	for g := range 2 {
-		f.on(g, func(g *fakeGroup) {
+		f.on(g, func(g *fakeShard) {
 			g.filter = func(k wire.Kind) bool { return k != wire.KindCommit || commits.Add(1) > 2 }
 		})
 	}

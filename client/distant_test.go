@@ -51,7 +51,7 @@ type sites struct {
 	// disks has the time of a write at each node. With it, the durability is sync.
 	disks []time.Duration
 	// ahead has the shards whose wall clocks are ahead.
-	ahead map[wire.GroupID]time.Duration
+	ahead map[wire.ShardID]time.Duration
 	// transactionTimeout is that of the leaders; 0 is the default.
 	transactionTimeout time.Duration
 }
@@ -87,7 +87,7 @@ func newDistantAt(t *testing.T, shards, replicas int, trip time.Duration, at sit
 	t.Cleanup(d.stop)
 	for g := range addrs {
 		for r := range replicas {
-			d.start(addrs, wire.GroupID(g), wire.ReplicaID(r))
+			d.start(addrs, wire.ShardID(g), wire.ReplicaID(r))
 		}
 	}
 	time.Sleep(300 * time.Millisecond) // the shards elect leaders, and raise their feature levels
@@ -100,7 +100,7 @@ func (d *distant) must(err error) {
 	}
 }
 
-func (d *distant) start(addrs [][]wire.Addr, g wire.GroupID, self wire.ReplicaID) {
+func (d *distant) start(addrs [][]wire.Addr, g wire.ShardID, self wire.ReplicaID) {
 	disk, conn, n := &replica.MemoryDisk{}, d.listen(addrs[g][self]), len(addrs[g])
 	promise, err := replica.Boot(disk, paxos.Promise{Cluster: 77, Group: g, Replica: self})
 	d.must(err)
@@ -111,14 +111,14 @@ func (d *distant) start(addrs [][]wire.Addr, g wire.GroupID, self wire.ReplicaID
 		Rand:   rand.New(rand.NewSource(int64(self))),
 	}, promise, clock())
 	d.must(err)
-	engine := multipaxos.New(core, participant.Config{Group: g, Map: d.topology.Map},
-		leader.Config{Replicas: func(wire.GroupID) int { return n }, Early: func() bool { return true }, RecoverAfter: wire.Duration(d.transactionTimeout)})
+	engine := multipaxos.New(core, participant.Config{Shard: g, Map: d.topology.Map},
+		leader.Config{Replicas: func(wire.ShardID) int { return n }, Early: func() bool { return true }, RecoverAfter: wire.Duration(d.transactionTimeout)})
 	var journal replica.Journal = &promptJournal{wake: conn.Wake}
 	if d.disks != nil {
 		journal = &syncJournal{promptJournal: promptJournal{wake: conn.Wake}, takes: d.disks[hostOf(conn.Local())]}
 	}
 	loop := replica.NewLoop(replica.New(replica.Config{
-		Cluster: 77, Group: g, Self: self, Peers: addrs[g], Groups: addrs, Keys: distantKeys, ProofKey: distantKeys.Replica,
+		Cluster: 77, Shard: g, Self: self, Peers: addrs[g], Shards: addrs, Keys: distantKeys, ProofKey: distantKeys.Replica,
 		DatagramBytes: 1400, Journal: journal, AwaitSync: d.disks != nil,
 	}, engine, disk, replica.UserSpace{}), conn, virtualClock{d.ahead[g]})
 	ctx, stop := context.WithCancel(context.Background())

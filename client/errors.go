@@ -199,7 +199,7 @@ func (c *Client) failureOf(ctx context.Context, k *conn.Call, op, key string) *E
 func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error {
 	if done.Result == coordinator.ResultFailed {
 		e := operationError(op, string(done.Key), done.Failure)
-		e.Txn, e.Shard = done.ID, int64(done.Group)
+		e.Txn, e.Shard = done.ID, int64(done.Shard)
 		return e
 	}
 	e := newError(op, key, cmp.Or(resultKinds[done.Result], contextKind(ctxErr)), nil)
@@ -233,7 +233,7 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 		e.Cause = errors.New(done.Cause.Detail)
 	}
 	if len(done.Key) > 0 {
-		e.Key, e.Shard = string(done.Key), int64(done.Group)
+		e.Key, e.Shard = string(done.Key), int64(done.Shard)
 	}
 	if done.Cause.Reason == txn.ReasonStranded { // the error names the shard that is at fault
 		e.Shard = int64(done.Cause.Group)

@@ -36,23 +36,23 @@ func TestMain(m *testing.M) {
 var testKey = [wire.KeySize]byte{1, 2, 3}
 
 // fake is a cluster inside the test: real participants behind a network in memory, without logs
-// between them. A group is one participant that three replicas take turns to stand for.
+// between them. A shard is one participant that three replicas take turns to stand for.
 //
-//	clients ── memory network ──┬─ group 0: replica 0 1 2 ── participant
-//	                            ├─ group 1: ...
-//	                            └─ group 2: ...
+//	clients ── memory network ──┬─ shard 0: replica 0 1 2 ── participant
+//	                            ├─ shard 1: ...
+//	                            └─ shard 2: ...
 type fake struct {
 	t         testing.TB
 	net       *transport.Network
 	topology  topology.Topology
 	level     wire.Level
-	groups    []*fakeGroup
+	shards    []*fakeShard
 	discovery transport.Conn
 	wg        sync.WaitGroup
 }
 
-type fakeGroup struct {
-	id    wire.GroupID
+type fakeShard struct {
+	id    wire.ShardID
 	mu    sync.Mutex
 	state *participant.State
 	*leader.Leader
@@ -68,7 +68,7 @@ type fakeGroup struct {
 	mute func(wire.Kind) bool
 	// confirmed counts the rounds by which the leader made sure that it still leads.
 	confirmed int
-	// ahead is how far the group's wall clocks are ahead.
+	// ahead is how far the shard's wall clocks are ahead.
 	ahead time.Duration
 	// timeless is how many of the next answers lack the time.
 	timeless int
@@ -86,24 +86,24 @@ const theFounding = 4711
 const discoveryAddr = "10.0.0.1:7000"
 
 // newFake starts a cluster that runs until the test ends.
-func newFake(t testing.TB, groups int) *fake {
-	return newFakeAt(t, groups, feature.Newest)
+func newFake(t testing.TB, shards int) *fake {
+	return newFakeAt(t, shards, feature.Newest)
 }
 
 // newFakeAt is newFake for a cluster with an older feature level.
-func newFakeAt(t testing.TB, groups int, level wire.Level) *fake {
+func newFakeAt(t testing.TB, shards int, level wire.Level) *fake {
 	f := &fake{t: t, net: transport.NewNetwork(), level: level}
 	var nodes []topology.Node
 	for i := range fakeReplicas {
 		nodes = append(nodes, topology.Node{Name: fmt.Sprint("n", i), Host: fmt.Sprintf("10.0.0.%d", i+1), Port: 7000})
 	}
 	f.topology = topology.Topology{
-		Cluster: 77, Map: topology.NewMap(uint32(groups)),
-		Nodes: nodes, Groups: topology.Place(nodes, groups, fakeReplicas),
+		Cluster: 77, Map: topology.NewMap(uint32(shards)),
+		Nodes: nodes, Groups: topology.Place(nodes, shards, fakeReplicas),
 	}
 	f.openDiscovery()
-	for g := range groups {
-		f.startGroup(wire.GroupID(g))
+	for g := range shards {
+		f.startShard(wire.ShardID(g))
 	}
 	t.Cleanup(f.stop)
 	return f
@@ -138,13 +138,13 @@ func (f *fake) openDiscovery() {
 	})
 }
 
-func (f *fake) startGroup(id wire.GroupID) {
-	state := participant.New(participant.Config{Group: id, Map: f.topology.Map})
+func (f *fake) startShard(id wire.ShardID) {
+	state := participant.New(participant.Config{Shard: id, Map: f.topology.Map})
 	level := twopc.LevelBody.Append(nil, &twopc.Level{To: f.level})
 	state.Apply(1, 1, [][]byte{participant.Encode(wire.KindLevel, level)}, nil)
-	g := &fakeGroup{id: id, state: state, Leader: leader.New(&state.Reader, leader.Config{})}
+	g := &fakeShard{id: id, state: state, Leader: leader.New(&state.Reader, leader.Config{})}
 	g.Lead(0, 0)
-	f.groups = append(f.groups, g)
+	f.shards = append(f.shards, g)
 	for r := range fakeReplicas {
 		host, port, _ := f.topology.Endpoint(topology.ReplicaRef{Group: topology.ID(id), Replica: uint16(r)})
 		conn, err := f.net.Listen(netip.AddrPortFrom(netip.MustParseAddr(host), port))
@@ -158,7 +158,7 @@ func (f *fake) startGroup(id wire.GroupID) {
 
 func (f *fake) stop() {
 	f.discovery.Close()
-	for _, g := range f.groups {
+	for _, g := range f.shards {
 		for _, conn := range g.conns {
 			conn.Close()
 		}
@@ -169,7 +169,7 @@ func (f *fake) stop() {
 func clock() wire.Time { return wire.Time(time.Now().UnixNano()) }
 
 // serve is one replica.
-func (f *fake) serve(g *fakeGroup, self wire.ReplicaID, conn transport.Conn) {
+func (f *fake) serve(g *fakeShard, self wire.ReplicaID, conn transport.Conn) {
 	keys := wire.Keys{Client: wire.NewKey(testKey)}.Founded(theFounding)
 	out := transport.NewOutbox(0)
 	in := make([]transport.Datagram, 64)
@@ -196,11 +196,11 @@ func (f *fake) serve(g *fakeGroup, self wire.ReplicaID, conn transport.Conn) {
 	}
 }
 
-func (g *fakeGroup) wall() txn.Timestamp { return txn.Timestamp(clock()) + txn.Timestamp(g.ahead) }
+func (g *fakeShard) wall() txn.Timestamp { return txn.Timestamp(clock()) + txn.Timestamp(g.ahead) }
 
-func (g *fakeGroup) leader() wire.ReplicaID { return wire.ReplicaID(g.view % fakeReplicas) }
+func (g *fakeShard) leader() wire.ReplicaID { return wire.ReplicaID(g.view % fakeReplicas) }
 
-func (f *fake) arrive(g *fakeGroup, self wire.ReplicaID, from wire.Addr, fr wire.Frame, out *transport.Outbox) {
+func (f *fake) arrive(g *fakeShard, self wire.ReplicaID, from wire.Addr, fr wire.Frame, out *transport.Outbox) {
 	switch {
 	case g.leader() == self:
 		if g.watch != nil {
@@ -218,7 +218,7 @@ func (f *fake) arrive(g *fakeGroup, self wire.ReplicaID, from wire.Addr, fr wire
 }
 
 // apply makes entries of what the participant proposes, as a log would.
-func (f *fake) apply(g *fakeGroup, out *transport.Outbox) {
+func (f *fake) apply(g *fakeShard, out *transport.Outbox) {
 	for {
 		r := g.Ready()
 		for _, a := range r.Replies {
@@ -234,11 +234,11 @@ func (f *fake) apply(g *fakeGroup, out *transport.Outbox) {
 	}
 }
 
-func (f *fake) reply(g *fakeGroup, self wire.ReplicaID, out *transport.Outbox, r leader.Reply) {
+func (f *fake) reply(g *fakeShard, self wire.ReplicaID, out *transport.Outbox, r leader.Reply) {
 	if g.mute != nil && g.mute(r.Kind) {
 		return
 	}
-	frame := wire.Frame{Header: wire.Header{Kind: r.Kind, Cluster: wire.ClusterID(f.topology.Cluster), Group: g.id, Sender: self, Op: wire.Op(g.wall())}, Body: r.Body}
+	frame := wire.Frame{Header: wire.Header{Kind: r.Kind, Cluster: wire.ClusterID(f.topology.Cluster), Shard: g.id, Sender: self, Op: wire.Op(g.wall())}, Body: r.Body}
 	if g.timeless > 0 {
 		g.timeless, frame.Op = g.timeless-1, 0
 	}
@@ -247,16 +247,16 @@ func (f *fake) reply(g *fakeGroup, self wire.ReplicaID, out *transport.Outbox, r
 	}
 }
 
-// on changes one group between two turns.
-func (f *fake) on(g int, fn func(*fakeGroup)) {
-	f.groups[g].mu.Lock()
-	defer f.groups[g].mu.Unlock()
-	fn(f.groups[g])
+// on changes one shard between two turns.
+func (f *fake) on(g int, fn func(*fakeShard)) {
+	f.shards[g].mu.Lock()
+	defer f.shards[g].mu.Unlock()
+	fn(f.shards[g])
 }
 
-// elect moves a group's leadership to the next replica.
+// elect moves a shard's leadership to the next replica.
 func (f *fake) elect(g int) {
-	f.on(g, func(g *fakeGroup) {
+	f.on(g, func(g *fakeShard) {
 		g.view++
 		g.Follow(g.view)
 		g.Ready()
@@ -266,8 +266,8 @@ func (f *fake) elect(g int) {
 
 // prepared counts the transactions that are open anywhere.
 func (f *fake) prepared() (n int) {
-	for i := range f.groups {
-		f.on(i, func(g *fakeGroup) { n += len(g.state.Prepared()) })
+	for i := range f.shards {
+		f.on(i, func(g *fakeShard) { n += len(g.state.Prepared()) })
 	}
 	return n
 }
@@ -294,7 +294,7 @@ func (f *fake) open() *client.Client {
 	return c
 }
 
-// keyAt returns a key of that group.
+// keyAt returns a key of that shard.
 func (f *fake) keyAt(g int, name string) string {
 	for i := 0; ; i++ {
 		key := fmt.Sprint(name, i)

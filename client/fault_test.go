@@ -55,7 +55,7 @@ func (c expiring) Err() error {
 	}
 }
 
-// lose makes a group lose requests or answers of one kind until it is repaired.
+// lose makes a shard lose requests or answers of one kind until it is repaired.
 func (f *fake) lose(g int, kind wire.Kind) *losses {
 	l := &losses{}
 	lost := func(k wire.Kind) bool {
@@ -64,14 +64,14 @@ func (f *fake) lose(g int, kind wire.Kind) *losses {
 		}
 		return k == kind
 	}
-	f.on(g, func(g *fakeGroup) {
+	f.on(g, func(g *fakeShard) {
 		g.filter = func(k wire.Kind) bool { return !lost(k) }
 		g.mute = lost
 	})
 	return l
 }
 
-func (f *fake) found(g int) { f.on(g, func(g *fakeGroup) { g.filter, g.mute = nil, nil }) }
+func (f *fake) found(g int) { f.on(g, func(g *fakeShard) { g.filter, g.mute = nil, nil }) }
 
 func asError(t *testing.T, err error) *client.Error {
 	t.Helper()
@@ -185,7 +185,7 @@ func TestANewLeaderIsFound(t *testing.T) {
 		f.elect(0)
 	}
 	dead := make(chan struct{})
-	f.on(0, func(g *fakeGroup) { g.conns[g.leader()].Close(); close(dead) })
+	f.on(0, func(g *fakeShard) { g.conns[g.leader()].Close(); close(dead) })
 	<-dead
 	f.elect(0)
 	must(t, db.Put(within(t, patience), "k", []byte("v")))
@@ -225,13 +225,13 @@ func testCloseEndsThoseWhoWait(t *testing.T) {
 	must(t, err)
 	must(t, db.Put(t.Context(), f.keyAt(1, "k"), nil))
 	sent := map[wire.Kind]bool{}
-	f.on(1, func(g *fakeGroup) { g.filter = func(k wire.Kind) bool { sent[k] = true; return false } })
+	f.on(1, func(g *fakeShard) { g.filter = func(k wire.Kind) bool { sent[k] = true; return false } })
 	errs := make(chan error, 2)
 	var wg sync.WaitGroup
 	wg.Go(func() { errs <- second(db.Get(t.Context(), f.keyAt(1, "k"))) })
 	wg.Go(func() { errs <- db.Put(t.Context(), f.keyAt(1, "k"), nil) })
 	eventually(t, "both requests are sent", func() (both bool) {
-		f.on(1, func(*fakeGroup) { both = sent[wire.KindRead] && sent[wire.KindSubmit] })
+		f.on(1, func(*fakeShard) { both = sent[wire.KindRead] && sent[wire.KindSubmit] })
 		return both
 	})
 	must(t, db.Close())

@@ -44,7 +44,7 @@ type changingNode struct {
 // newChanging starts the members. Node a has the port 7000 at a host, b 7010, and so on.
 func newChanging(t *testing.T, host, members string) *changing {
 	c := &changing{t: t, net: transport.NewNetwork(), nodes: map[string]*changingNode{}, local: netip.MustParseAddr("127.0.0.1")}
-	c.known.Topology = topology.Topology{Cluster: 77, Map: topology.NewMap(1), Groups: []topology.Group{{Members: strings.Split(members, "")}}}
+	c.known.Topology = topology.Topology{Cluster: 77, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: strings.Split(members, "")}}}
 	c.known.Epochs = []wire.Epoch{0}
 	t.Cleanup(func() {
 		for name := range c.nodes {
@@ -96,7 +96,7 @@ func (c *changing) change(members string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.known.Epochs = []wire.Epoch{c.known.Epochs[0] + 1}
-	c.known.Topology.Groups = []topology.Group{{Members: strings.Split(members, "")}}
+	c.known.Topology.Groups = []topology.Shard{{Members: strings.Split(members, "")}}
 	for c.view = c.known.Epochs[0].First(); (int(c.view % wire.View(len(members)))) != len(members)-1; {
 		c.view++
 	}

@@ -16,8 +16,8 @@ import (
 )
 
 func (c linkedClient) LastRestore(ctx context.Context) (number uint64, unfinished bool, err error) {
-	err = c.atAllOwners(ctx, func(groups []wire.GroupID) error {
-		gates, err := c.setGates(ctx, groups, 0, false)
+	err = c.atAllOwners(ctx, func(shards []wire.ShardID) error {
+		gates, err := c.setGates(ctx, shards, 0, false)
 		for _, g := range gates {
 			number, unfinished = max(number, g.Restore), unfinished || g.Closed()
 		}
@@ -27,38 +27,38 @@ func (c linkedClient) LastRestore(ctx context.Context) (number uint64, unfinishe
 }
 
 func (c linkedClient) SetGate(ctx context.Context, restore uint64, closed bool) error {
-	return c.atAllOwners(ctx, func(groups []wire.GroupID) error {
+	return c.atAllOwners(ctx, func(shards []wire.ShardID) error {
 		// If two restores begin at once, the first shard decides between them.
-		if _, err := c.setGates(ctx, groups[:1], restore, closed); err != nil {
+		if _, err := c.setGates(ctx, shards[:1], restore, closed); err != nil {
 			return err
 		}
-		_, err := c.setGates(ctx, groups[1:], restore, closed)
+		_, err := c.setGates(ctx, shards[1:], restore, closed)
 		return err
 	})
 }
 
 // atAllOwners calls do with the owners of all slots, until no slot has moved during a call. Slots
 // that move later take the gate of their source along.
-func (c linkedClient) atAllOwners(ctx context.Context, do func([]wire.GroupID) error) error {
+func (c linkedClient) atAllOwners(ctx context.Context, do func([]wire.ShardID) error) error {
 	const op = "restore"
 	return c.withLayout(ctx, op, func(l *slots.Layout) error {
-		groups, err := l.OwnersSince(slots.All(), math.MaxInt64)
+		shards, err := l.OwnersSince(slots.All(), math.MaxInt64)
 		if err != nil {
 			return err
 		}
-		if err := do(groups); err != nil {
+		if err := do(shards); err != nil {
 			return err
 		}
-		_, err = c.momentAt(ctx, op, l, groups)
+		_, err = c.momentAt(ctx, op, l, shards)
 		return err
 	})
 }
 
 // setGates calls setGate for some shards at the same time.
-func (c linkedClient) setGates(ctx context.Context, groups []wire.GroupID, restore uint64, closed bool) ([]gate.Gate, error) {
-	gates, errs := make([]gate.Gate, len(groups)), make([]error, len(groups))
-	env.Each(c.env, len(groups), func(i int) {
-		gates[i], errs[i] = c.setGate(ctx, &conn.GateCall{Group: groups[i], Restore: restore, Closed: closed})
+func (c linkedClient) setGates(ctx context.Context, shards []wire.ShardID, restore uint64, closed bool) ([]gate.Gate, error) {
+	gates, errs := make([]gate.Gate, len(shards)), make([]error, len(shards))
+	env.Each(c.env, len(shards), func(i int) {
+		gates[i], errs[i] = c.setGate(ctx, &conn.GateCall{Shard: shards[i], Restore: restore, Closed: closed})
 	})
 	return gates, cmp.Or(errs...)
 }

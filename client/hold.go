@@ -36,7 +36,7 @@ func (o *ownTurn) lockedMoment(ctx context.Context, op string) (txn.Timestamp, e
 		for i := range locks {
 			locks[i].At = txn.After(math.MaxUint64) // nothing changes after it, so the range only locks
 		}
-		k.Scanned = append(k.Scanned, coordinator.Part{Group: p.Group, Work: txn.Work{Ranges: locks}})
+		k.Scanned = append(k.Scanned, coordinator.Part{Shard: p.Shard, Work: txn.Work{Ranges: locks}})
 	}
 	now, err := o.c.commitMoment(ctx, op, k)
 	return now.at.Time, err
@@ -123,7 +123,7 @@ func (n *contention) sendHeld(ctx context.Context, s sender, b *buffer, writes b
 	for _, cur := range rest.cursors {
 		for _, shard := range cur.shards {
 			for i := range shard.ranges {
-				if p := o.Find(shard.next.Group); p != nil {
+				if p := o.Find(shard.next.Shard); p != nil {
 					shard.ranges[i].At = txn.After(p.Applied)
 				}
 			}

@@ -171,12 +171,12 @@ func (t *Txn) countEach(ctx context.Context, keys []string, found map[string]boo
 func (t *Txn) countingPages(l *slots.Layout, keys []string) (pages []coordinator.Page, _ error) {
 	for _, key := range keys {
 		q := txn.ScanRequest{Start: []byte(key), End: txn.NextKey([]byte(key)), CountOnly: true, Time: t.at, TimeOfDay: t.timeOfDay}
-		groups, err := l.OwnersSince(slots.OfKey(q.Start), cmp.Or(int64(t.at), math.MaxInt64))
+		shards, err := l.OwnersSince(slots.OfKey(q.Start), cmp.Or(int64(t.at), math.MaxInt64))
 		if err != nil {
 			return nil, err
 		}
-		for _, g := range groups {
-			pages = append(pages, coordinator.Page{Group: g, ScanRequest: q})
+		for _, g := range shards {
+			pages = append(pages, coordinator.Page{Shard: g, ScanRequest: q})
 		}
 	}
 	return pages, nil

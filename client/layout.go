@@ -14,9 +14,9 @@ func (c *Client) ShardOf(key string) uint32 { return uint32(c.conn.Placement().S
 
 // Replicas returns the present number of replicas of the shard that has the fewest.
 func (c *Client) Replicas() int {
-	groups := c.conn.Topology().Groups
-	n := len(groups[0].Members)
-	for _, g := range groups {
+	shards := c.conn.Topology().Groups
+	n := len(shards[0].Members)
+	for _, g := range shards {
 		if len(g.Members) > 0 { // otherwise it is removed
 			n = min(n, len(g.Members))
 		}

@@ -18,7 +18,7 @@ func TestDataLossIsReportedAtOnce(t *testing.T) {
 		if name == "with a session" {
 			must(t, db.Put(ctx, lost, nil))
 		}
-		f.on(0, func(g *fakeGroup) {
+		f.on(0, func(g *fakeShard) {
 			g.SetLost(true)
 			g.Follow(g.view)
 		})
@@ -46,7 +46,7 @@ func TestDataLossIsReportedAtOnce(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		must(t, db.Put(ctx, fine, nil))
-		f.on(0, func(g *fakeGroup) {
+		f.on(0, func(g *fakeShard) {
 			g.SetLost(false)
 			g.Lead(clock(), g.view)
 		})

@@ -35,13 +35,13 @@ func (c linkedClient) AwaitOwner(ctx context.Context, key string) error {
 
 // owners returns the shards that a read of some slots must ask, and their layout. The time 0 is the
 // present. It waits while a slot has no owner.
-func (c *Client) owners(ctx context.Context, op string, of slots.Set, at txn.Timestamp) (l *slots.Layout, groups []wire.GroupID, err error) {
+func (c *Client) owners(ctx context.Context, op string, of slots.Set, at txn.Timestamp) (l *slots.Layout, shards []wire.ShardID, err error) {
 	err = c.withLayout(ctx, op, func(present *slots.Layout) (err error) {
 		l = present
-		groups, err = l.OwnersSince(of, cmp.Or(int64(at), math.MaxInt64))
+		shards, err = l.OwnersSince(of, cmp.Or(int64(at), math.MaxInt64))
 		return err
 	})
-	return l, groups, err
+	return l, shards, err
 }
 
 // withLayout calls use with the present layout. It does so again after errMoved, and waits for
@@ -108,16 +108,16 @@ func (c *cursor) place(ctx context.Context) (err error) {
 		return nil
 	}
 	if c.rounds > 0 && (q.Time != 0 || l.Kept(c.layout, c.slots)) {
-		if slices.ContainsFunc(c.shards, func(s shardCursor) bool { return s.more && l.Fact(s.next.Group).Removed }) {
+		if slices.ContainsFunc(c.shards, func(s shardCursor) bool { return s.more && l.Fact(s.next.Shard).Removed }) {
 			return newError("scan", "", ErrTooOld, slots.ErrRemoved)
 		}
 		c.layout = l
 		return nil
 	}
-	var groups []wire.GroupID
+	var shards []wire.ShardID
 	if len(c.copies) > 0 {
-		l, groups = c.c.holders(ctx, c.slots, q.Time)
-	} else if l, groups, err = c.c.owners(ctx, "scan", c.slots, q.Time); err != nil {
+		l, shards = c.c.holders(ctx, c.slots, q.Time)
+	} else if l, shards, err = c.c.owners(ctx, "scan", c.slots, q.Time); err != nil {
 		return err
 	}
 	if c.started {
@@ -128,12 +128,12 @@ func (c *cursor) place(ctx context.Context) (err error) {
 		}
 	}
 	q.Linearizable = q.Linearizable && c.rounds == 0
-	if c.limited && len(groups) > 1 {
-		q.Limit = shareOf(q.Limit, len(groups))
+	if c.limited && len(shards) > 1 {
+		q.Limit = shareOf(q.Limit, len(shards))
 	}
-	c.layout, c.shards = l, make([]shardCursor, len(groups))
-	for i, g := range groups {
-		c.shards[i] = shardCursor{more: true, next: coordinator.Page{Group: g, ScanRequest: q}}
+	c.layout, c.shards = l, make([]shardCursor, len(shards))
+	for i, g := range shards {
+		c.shards[i] = shardCursor{more: true, next: coordinator.Page{Shard: g, ScanRequest: q}}
 	}
 	c.readCopies()
 	return nil

@@ -19,7 +19,7 @@ func MisreadStamp() string {
 	for generations, text := range map[string]string{"11xx": "1", "1xxx": "1.x", "111x": "1.1.1", "1100": "1.1.0.0", "xxx2": "x.x.x.2"} {
 		var shards []watch.Shard
 		for g, digit := range generations {
-			shards = append(shards, watch.Shard{Group: wire.GroupID(g), Generation: wire.Generation(digit - '0'), Known: digit != 'x'})
+			shards = append(shards, watch.Shard{ID: wire.ShardID(g), Generation: wire.Generation(digit - '0'), Known: digit != 'x'})
 		}
 		s := Stamp{generations: generationsOf(l, shards)}
 		if s.generations != text || !slices.EqualFunc(s.shards(l), shards, func(a, b watch.Shard) bool { return a == b || !a.Known && !b.Known }) {
@@ -56,7 +56,7 @@ func TestTheCopyOfASourceBeatsThatOfItsTarget(t *testing.T) {
 	released := slots.Facts{{Shard: 1, Version: 3, Changed: 100}}
 	cur := cursor{layout: slots.NewLayout(topology.NewMap(2), 2, released), shards: make([]shardCursor, 2), copies: []Copy{{Shard: 0}, {Shard: 1}}}
 	for g, value := range []string{"old", "new"} {
-		cur.shards[g].next.Group, cur.shards[g].pairs = wire.GroupID(g), []txn.Pair{{Key: []byte("k"), Value: []byte(value)}}
+		cur.shards[g].next.Shard, cur.shards[g].pairs = wire.ShardID(g), []txn.Pair{{Key: []byte("k"), Value: []byte(value)}}
 	}
 	cur.readCopies()
 	if p, err := cur.peek(t.Context()); err != nil || string(p.Value) != "new" {

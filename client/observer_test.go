@@ -171,7 +171,7 @@ func testStatsOfUnansweredRequests(t *testing.T) {
 	db := f.open()
 	must(t, db.Put(within(t, time.Minute), "k", nil))
 	arrived, once := make(chan struct{}), sync.Once{}
-	f.on(0, func(g *fakeGroup) {
+	f.on(0, func(g *fakeShard) {
 		g.filter = func(k wire.Kind) bool {
 			if k == wire.KindSubmit {
 				once.Do(func() { close(arrived) })
@@ -194,5 +194,5 @@ func testStatsOfUnansweredRequests(t *testing.T) {
 	if s := db.Stats(); s.InFlight != 0 || s.UnknownOutcomes != 1 {
 		t.Errorf("%+v", s)
 	}
-	f.on(0, func(g *fakeGroup) { g.filter = nil })
+	f.on(0, func(g *fakeShard) { g.filter = nil })
 }

@@ -150,7 +150,7 @@ func TestOperationsAndConflicts(t *testing.T) {
 func TestAdditionsAreExactlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 1)
-		f.on(0, func(g *fakeGroup) {
+		f.on(0, func(g *fakeShard) {
 			g.mute = func(k wire.Kind) bool { return k == wire.KindTxnReply && rand.IntN(3) == 0 }
 		})
 		db, ctx := f.open(), within(t, patience)

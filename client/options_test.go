@@ -138,7 +138,7 @@ func testGetMulti(t *testing.T) {
 	must(t, second(db.GetMulti(ctx, keys...)))
 	var mu sync.Mutex
 	asked := 0
-	for _, g := range f.groups {
+	for _, g := range f.shards {
 		g.mu.Lock()
 		g.filter = func(k wire.Kind) bool {
 			mu.Lock()
@@ -151,8 +151,8 @@ func testGetMulti(t *testing.T) {
 		g.mu.Unlock()
 	}
 	rounds := func() (n int) {
-		for i := range f.groups {
-			f.on(i, func(g *fakeGroup) { n += g.confirmed })
+		for i := range f.shards {
+			f.on(i, func(g *fakeShard) { n += g.confirmed })
 		}
 		return n
 	}

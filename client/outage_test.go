@@ -111,7 +111,7 @@ func publicCalls() []publicCall {
 		{"Leader", ownShard, func(ctx ctx, db db, k string) error { return absent(errorOf(lock.Leader(ctx, db, k))) }},
 		{"Leaders", ownShard, func(ctx ctx, db db, k string) error { return firstError(lock.Leaders(ctx, db, k)) }},
 		{"users", ownShard, func(ctx ctx, db db, k string) error {
-			_, err := link.Client(db).Page(ctx, wire.GroupID(db.ShardOf(k)), rights.UsersRequest{})
+			_, err := link.Client(db).Page(ctx, wire.ShardID(db.ShardOf(k)), rights.UsersRequest{})
 			if ctx.Err() == nil && errors.Is(err, client.ErrUnsupported) { // the shard has answered that users need encryption
 				return nil
 			}
@@ -174,7 +174,7 @@ func TestCallsInTheOutageOfAShard(t *testing.T) {
 				old := f.open()
 				must(t, inUpdate(overwrite)(t.Context(), old, tagOf(old, 0)+"~", tagOf(old, 1)+"~"))
 				time.Sleep(time.Second) // it forgets the time of the shards
-				f.on(dead, func(g *fakeGroup) { g.filter = func(wire.Kind) bool { return false } })
+				f.on(dead, func(g *fakeShard) { g.filter = func(wire.Kind) bool { return false } })
 				db := []*client.Client{old, f.open()}[dead]
 				time.Sleep(time.Millisecond) // the time 0 of a client means never
 				var err error
@@ -202,7 +202,7 @@ func TestCallsWaitForTheLevelOfANewShard(t *testing.T) {
 			f := newFakeAt(t, 1, feature.First)
 			db := f.open()
 			time.Sleep(time.Millisecond)
-			err := c.waitsFor(t, db, 0, 3*time.Second, func() { f.on(0, func(g *fakeGroup) { g.SetLevel(feature.Newest) }) })
+			err := c.waitsFor(t, db, 0, 3*time.Second, func() { f.on(0, func(g *fakeShard) { g.SetLevel(feature.Newest) }) })
 			if err != nil {
 				t.Error(err)
 			}
@@ -215,7 +215,7 @@ func TestAnOutcomeNeedsOnlyTheShardsOfItsTransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 2)
 		db, other := f.open(), f.open()
-		f.on(1, func(g *fakeGroup) { g.filter = func(wire.Kind) bool { return false } })
+		f.on(1, func(g *fakeShard) { g.filter = func(wire.Kind) bool { return false } })
 		f.lose(0, wire.KindTxnReply)
 		id := asError(t, db.Put(within(t, 10*time.Millisecond), tagOf(db, 0), nil)).Txn
 		ctx := within(t, 100*time.Millisecond)
@@ -242,16 +242,16 @@ func TestASnapshotTriesUntilItsContextEnds(t *testing.T) {
 		f := newFake(t, 2)
 		db, other, ctx := f.open(), f.open(), within(t, patience)
 		var first twopc.Prepare
-		f.on(1, func(g *fakeGroup) {
+		f.on(1, func(g *fakeShard) {
 			g.drop = func(fr wire.Frame) bool {
 				return fr.Kind == wire.KindPrepare && (first.ID != txn.ID{} || twopc.PrepareBody.Decode(fr.Body, &first) == nil)
 			}
 		})
 		time.AfterFunc(time.Second, func() {
 			var id txn.ID
-			f.on(1, func(*fakeGroup) { id = first.ID })
+			f.on(1, func(*fakeShard) { id = first.ID })
 			_, _ = other.Outcome(within(t, 100*time.Millisecond), id) // it only has to end the transaction
-			f.on(1, func(g *fakeGroup) { g.drop = nil })
+			f.on(1, func(g *fakeShard) { g.drop = nil })
 		})
 		must(t, errorOf(db.Snapshot(nearlyOver{ctx})))
 	})

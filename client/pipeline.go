@@ -43,7 +43,7 @@ func (t *Txn) joinPipeline(ctx context.Context, op string, keys []string) (rest 
 	}
 	shard := c.ShardOf(hot[0])
 	if n.turn.isPipelined() {
-		shard = uint32(n.turn.Parts[0].Group)
+		shard = uint32(n.turn.Parts[0].Shard)
 	}
 	here := func(key string) bool { return c.ShardOf(key) == shard }
 	elsewhere := func(key string) bool { return !here(key) }

@@ -31,7 +31,7 @@ func deletesWithoutThePast(t *testing.T) (wrong string) {
 			t.Fatal(err)
 		}
 	}
-	f.on(0, func(g *fakeGroup) {
+	f.on(0, func(g *fakeShard) {
 		g.watch = func(fr wire.Frame) {
 			var q txn.ScanRequest
 			if fr.Kind == wire.KindScan && (txn.ScanRequestBody.Decode(fr.Body, &q) != nil || q.Time != 0 || !q.Linearizable || !q.KeysOnly) {
@@ -42,7 +42,7 @@ func deletesWithoutThePast(t *testing.T) (wrong string) {
 	if n, err := db.DeletePrefix(ctx, "junk/"); n != keys || err != nil {
 		t.Errorf("%d keys are deleted: %v", n, err)
 	}
-	f.on(0, func(g *fakeGroup) { g.watch = nil })
+	f.on(0, func(g *fakeShard) { g.watch = nil })
 	return wrong
 }
 
@@ -99,7 +99,7 @@ func TestDeletePrefixAsksOnlyTheShardOfItsTag(t *testing.T) {
 		must(t, tx.Put(ctx, fmt.Sprint("{t}", i), nil))
 	}
 	must(t, tx.Commit(ctx))
-	f.on(1-int(db.ShardOf("{t}")), func(g *fakeGroup) {
+	f.on(1-int(db.ShardOf("{t}")), func(g *fakeShard) {
 		g.watch = func(fr wire.Frame) { t.Errorf("the other shard gets a %v", fr.Kind) }
 	})
 	if n, err := db.DeletePrefix(ctx, "{t}"); n != keys || err != nil {

@@ -54,7 +54,7 @@ func (s *scene) update(fn function) error {
 // requests records the reads with a purpose that reach a shard.
 func (s *scene) requests(g int, purpose turn.Purpose) (all func() []txn.ReadRequest) {
 	var seen []txn.ReadRequest
-	s.on(g, func(g *fakeGroup) {
+	s.on(g, func(g *fakeShard) {
 		g.watch = func(fr wire.Frame) {
 			var r txn.ReadRequest
 			if fr.Kind == wire.KindRead && txn.ReadRequestBody.Decode(fr.Body, &r) == nil && r.Purpose == purpose {
@@ -63,7 +63,7 @@ func (s *scene) requests(g int, purpose turn.Purpose) (all func() []txn.ReadRequ
 		}
 	})
 	return func() (all []txn.ReadRequest) {
-		s.on(g, func(*fakeGroup) { all = slices.Clone(seen) })
+		s.on(g, func(*fakeShard) { all = slices.Clone(seen) })
 		return all
 	}
 }
@@ -137,7 +137,7 @@ var scenes = []struct {
 		var open atomic.Bool
 		var wg sync.WaitGroup
 		defer wg.Wait()
-		s.on(int(s.db.ShardOf("{t}")), func(g *fakeGroup) {
+		s.on(int(s.db.ShardOf("{t}")), func(g *fakeShard) {
 			g.drop = func(fr wire.Frame) bool {
 				var m txn.Submit
 				if fr.Kind != wire.KindSubmit || txn.SubmitBody.Decode(fr.Body, &m) != nil || len(m.Work.Ranges) == 0 {
@@ -156,7 +156,7 @@ var scenes = []struct {
 	}},
 	{"a count locks its range", "moment-without-locks", func(s *scene) {
 		locked := false
-		s.on(1, func(g *fakeGroup) {
+		s.on(1, func(g *fakeShard) {
 			g.watch = func(wire.Frame) {
 				_, blocked := g.state.Blocker(txn.ID{}, &txn.Work{Writes: []txn.Write{{Key: []byte("seat/b")}}})
 				locked = locked || blocked
@@ -164,7 +164,7 @@ var scenes = []struct {
 		})
 		s.set(s.ctx, "seat/a")
 		n, err := s.db.Count(s.ctx, "seat/")
-		s.on(1, func(*fakeGroup) { expect(n == 1 && err == nil && locked, n, err, locked) })
+		s.on(1, func(*fakeShard) { expect(n == 1 && err == nil && locked, n, err, locked) })
 	}},
 	{"a writer takes a turn, and then extends it", "turn-never-extended", func(s *scene) {
 		turns := s.requests(int(s.db.ShardOf("{t}")), turn.ForRun)
@@ -199,7 +199,7 @@ var scenes = []struct {
 	}},
 	{"a commit that was only blocked needs no second run", "blocked-commit-runs-again", func(s *scene) {
 		hot := s.keyAt(0, "hot")
-		s.on(0, func(g *fakeGroup) {
+		s.on(0, func(g *fakeShard) {
 			g.watch = func(fr wire.Frame) { // another client has a turn when the first Prepare comes
 				r, p := txn.ReadRequest{Nonce: 1, Turn: math.MaxInt64, Purpose: turn.ForRun, Stable: turn.Spans{turn.Key([]byte(hot))}}, twopc.Prepare{}
 				if fr.Kind == wire.KindPrepare && twopc.PrepareBody.Decode(fr.Body, &p) == nil && p.Turn == 0 {
@@ -277,7 +277,7 @@ var scenes = []struct {
 		old, outdated := s.db.Begin(), s.db.Begin()
 		valuesOf(s.ctx, old, "{y}new")
 		expect(s.rival.Delete(s.ctx, "{y}gone") == nil)
-		s.on(int(s.db.ShardOf("{y}")), func(g *fakeGroup) {
+		s.on(int(s.db.ShardOf("{y}")), func(g *fakeShard) {
 			collect := participant.Encode(wire.KindCollect, twopc.CollectBody.Append(nil, &twopc.Collect{Below: twopc.Never}))
 			g.state.Apply(g.state.Applied()+1, g.wall(), [][]byte{collect}, nil)
 		})
@@ -296,7 +296,7 @@ var scenes = []struct {
 	}},
 	{"bounds within a tag ask one shard", "", func(s *scene) {
 		s.set(s.ctx, "{t}1", "{t}5")
-		s.on(int(s.db.ShardOf("{t}")+1)%3, func(g *fakeGroup) { g.filter = func(k wire.Kind) bool { return k != wire.KindScan } })
+		s.on(int(s.db.ShardOf("{t}")+1)%3, func(g *fakeShard) { g.filter = func(k wire.Kind) bool { return k != wire.KindScan } })
 		for end, want := range map[string]int{"{t}3": 1, "{t~": 2} {
 			pairs, err := s.db.Scan(s.ctx, client.ScanOptions{Start: "{t}0", End: end})
 			expect(err == nil && len(pairs) == want, end, pairs, err)

@@ -310,7 +310,7 @@ func TestAnErrorEndsTheLoopAndTheTransaction(t *testing.T) {
 	f := newFake(t, 2)
 	c := f.open()
 	put(t, c, f.keyAt(0, "k"), f.keyAt(1, "k"))
-	f.on(1, func(g *fakeGroup) { g.filter = func(k wire.Kind) bool { return k != wire.KindScan } })
+	f.on(1, func(g *fakeShard) { g.filter = func(k wire.Kind) bool { return k != wire.KindScan } })
 	tx := c.Begin()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
@@ -371,7 +371,7 @@ func TestASnapshotTooOldIsRefused(t *testing.T) {
 	c := f.open()
 	ctx := within(t, patience)
 	put(t, c, "k")
-	f.on(0, func(g *fakeGroup) {
+	f.on(0, func(g *fakeShard) {
 		collect := wire.AppendValue([]byte{byte(wire.KindCollect)}, &struct{ Below txn.Timestamp }{g.state.Clock()})
 		g.state.Apply(g.state.Applied()+1, txn.Timestamp(clock()), [][]byte{collect}, nil)
 	})

@@ -30,8 +30,8 @@ func together(db *client.Client, n int, call func(i int)) {
 // count counts the requests of a kind at all leaders.
 func (f *fake) count(kind wire.Kind) *atomic.Int32 {
 	var n atomic.Int32
-	for g := range f.groups {
-		f.on(g, func(g *fakeGroup) {
+	for g := range f.shards {
+		f.on(g, func(g *fakeShard) {
 			g.watch = func(fr wire.Frame) {
 				if fr.Kind == kind {
 					n.Add(1)
@@ -119,7 +119,7 @@ func TestACallerLeavesAMergedTransaction(t *testing.T) {
 		db, ctx := f.open(), within(t, patience)
 		must(t, db.Put(ctx, "first", nil))
 		impatient, cancel := context.WithCancel(ctx)
-		f.on(0, func(g *fakeGroup) {
+		f.on(0, func(g *fakeShard) {
 			g.filter = func(wire.Kind) bool { cancel(); return false }
 		})
 		var id txn.ID

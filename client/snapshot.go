@@ -57,14 +57,14 @@ func (c *Client) SnapshotWith(ctx context.Context, copies []Copy) (*Snapshot, er
 func (c *Client) snapshotBeside(ctx context.Context, copies []Copy) (*Snapshot, error) {
 	for {
 		s := &Snapshot{c: c, copies: copies, readTime: readTime{at: lastWrite(copies)}}
-		l, groups := c.holders(ctx, slots.All(), 0)
-		if groups = slices.DeleteFunc(groups, func(g wire.GroupID) bool { return hasCopy(copies, g) }); len(groups) == 0 {
-			for g := range wire.GroupID(l.Shards()) { // an earlier time would need former owners, too
+		l, shards := c.holders(ctx, slots.All(), 0)
+		if shards = slices.DeleteFunc(shards, func(g wire.ShardID) bool { return hasCopy(copies, g) }); len(shards) == 0 {
+			for g := range wire.ShardID(l.Shards()) { // an earlier time would need former owners, too
 				s.at = max(s.at, txn.Timestamp(l.Fact(g).Changed)+1)
 			}
 			return s, nil
 		}
-		now, err := c.momentAt(ctx, "snapshot", l, groups)
+		now, err := c.momentAt(ctx, "snapshot", l, shards)
 		if s.at = now.at.Time; err == nil {
 			return s, nil
 		}
@@ -77,20 +77,20 @@ func (c *Client) snapshotBeside(ctx context.Context, copies []Copy) (*Snapshot, 
 // moment returns a stamp after everything that was acknowledged in some slots.
 func (c *Client) moment(ctx context.Context, op string, of slots.Set) (now Stamp, err error) {
 	err = c.withLayout(ctx, op, func(l *slots.Layout) error {
-		groups, err := l.Owners(of)
+		shards, err := l.Owners(of)
 		if err == nil {
-			now, err = c.momentAt(ctx, op, l, groups)
+			now, err = c.momentAt(ctx, op, l, shards)
 		}
 		return err
 	})
 	return now, err
 }
 
-// momentAt returns a stamp after everything that some groups of a layout have acknowledged.
-func (c *Client) momentAt(ctx context.Context, op string, l *slots.Layout, groups []wire.GroupID) (now Stamp, err error) {
+// momentAt returns a stamp after everything that some shards of a layout have acknowledged.
+func (c *Client) momentAt(ctx context.Context, op string, l *slots.Layout, shards []wire.ShardID) (now Stamp, err error) {
 	err = c.retryMoment(ctx, op, func(ctx context.Context) (err error) {
 		k := c.conn.NewCall(conn.Moment)
-		k.Layout, k.Groups = l, groups
+		k.Layout, k.Shards = l, shards
 		now, err = c.commitMoment(ctx, op, k)
 		return err
 	})

@@ -64,7 +64,7 @@ func generationsOf(l *slots.Layout, shards []watch.Shard) string {
 	all := slices.Repeat([]string{unknownGeneration}, l.Shards())
 	for _, s := range shards {
 		if s.Known {
-			all[s.Group] = strconv.Itoa(int(s.Generation))
+			all[s.ID] = strconv.Itoa(int(s.Generation))
 		}
 	}
 	founded := int(l.Founding().Shards)
@@ -81,7 +81,7 @@ func (s Stamp) shards(l *slots.Layout) []watch.Shard {
 	for g := range shards {
 		n, err := strconv.ParseUint(all[min(g, len(all)-1)], 10, 16)
 		listed := g < max(len(all), int(l.Founding().Shards))
-		shards[g] = watch.Shard{Group: wire.GroupID(g), Generation: wire.Generation(n), Known: err == nil && listed}
+		shards[g] = watch.Shard{ID: wire.ShardID(g), Generation: wire.Generation(n), Known: err == nil && listed}
 	}
 	return shards
 }

@@ -28,9 +28,9 @@ func tagged(t *testing.T) (f *fake, c *client.Client, owner uint32) {
 
 func TestAScanWithinATagAsksOneShard(t *testing.T) {
 	f, c, owner := tagged(t)
-	for g := range f.groups {
+	for g := range f.shards {
 		if uint32(g) != owner {
-			f.on(g, func(g *fakeGroup) { g.filter = func(k wire.Kind) bool { return k != wire.KindScan } })
+			f.on(g, func(g *fakeShard) { g.filter = func(k wire.Kind) bool { return k != wire.KindScan } })
 		}
 	}
 	ctx, opts := within(t, patience), client.ScanOptions{Prefix: "user:{7}:"}
@@ -99,7 +99,7 @@ func TestReservedKeysAreRefused(t *testing.T) {
 }
 
 // insert stores a key that clients cannot write.
-func (g *fakeGroup) insert(key string) {
+func (g *fakeShard) insert(key string) {
 	op, id := g.state.Applied()+1, txn.ID{Client: 1, Seq: 1}
 	g.state.Apply(op, txn.Timestamp(clock()), [][]byte{{byte(wire.KindOpenSession)}, {byte(wire.KindSubmit)}}, []participant.Command{
 		&participant.OpenSession{Message: txn.OpenSession{Client: id.Client, First: id.Seq}},
@@ -109,7 +109,7 @@ func (g *fakeGroup) insert(key string) {
 
 func TestScansSkipReservedKeys(t *testing.T) {
 	f := newFake(t, 1)
-	f.on(0, func(g *fakeGroup) {
+	f.on(0, func(g *fakeShard) {
 		g.insert("\x00k")
 		if !g.state.Value([]byte("\x00k")).Found {
 			t.Fatal("not stored")

@@ -12,24 +12,24 @@ import (
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
-func (c linkedClient) Serving() (groups []wire.GroupID) {
+func (c linkedClient) Serving() (shards []wire.ShardID) {
 	l := c.conn.Layout()
-	for g := range wire.GroupID(l.Shards()) {
+	for g := range wire.ShardID(l.Shards()) {
 		if f := l.Fact(g); !f.Removed && (len(f.Slots) > 0 || f.Version != 0) {
-			groups = append(groups, g)
+			shards = append(shards, g)
 		}
 	}
-	return groups
+	return shards
 }
 
-func (c linkedClient) ConfirmServing(ctx context.Context) ([]wire.GroupID, error) {
+func (c linkedClient) ConfirmServing(ctx context.Context) ([]wire.ShardID, error) {
 	const op = "write users"
 	err := c.withLayout(ctx, op, func(l *slots.Layout) error {
-		groups, err := l.OwnersSince(slots.All(), 1)
+		shards, err := l.OwnersSince(slots.All(), 1)
 		if errors.Is(err, slots.ErrMoving) {
 			return err
 		}
-		return c.touch(ctx, Op{Name: op}, l, true, groups...)
+		return c.touch(ctx, Op{Name: op}, l, true, shards...)
 	})
 	return c.Serving(), err
 }
@@ -41,14 +41,14 @@ func (c linkedClient) Encrypts() error {
 	return newError("users", "", ErrUnsupported, errors.New("users need encryption: give all nodes a key file, and set encryption to on or required"))
 }
 
-func (c linkedClient) Page(ctx context.Context, g wire.GroupID, page rights.UsersRequest) (rights.UsersReply, error) {
-	u := &conn.UsersCall{Group: g, Page: page}
+func (c linkedClient) Page(ctx context.Context, g wire.ShardID, page rights.UsersRequest) (rights.UsersReply, error) {
+	u := &conn.UsersCall{Shard: g, Page: page}
 	err := c.call(ctx, "read users", u)
 	return u.Reply, err
 }
 
-func (c linkedClient) Set(ctx context.Context, g wire.GroupID, records []rights.Encoded) error {
-	return c.call(ctx, "write users", &conn.UsersCall{Group: g, Set: records})
+func (c linkedClient) Set(ctx context.Context, g wire.ShardID, records []rights.Encoded) error {
+	return c.call(ctx, "write users", &conn.UsersCall{Shard: g, Set: records})
 }
 
 func (c linkedClient) call(ctx context.Context, op string, u *conn.UsersCall) error {
@@ -56,7 +56,7 @@ func (c linkedClient) call(ctx context.Context, op string, u *conn.UsersCall) er
 	k.Users = u
 	if err := c.doOnce(ctx, k, op, ""); err != nil {
 		if e, ok := errors.AsType[*Error](err); ok {
-			e.Shard = int64(u.Group)
+			e.Shard = int64(u.Shard)
 		}
 		return err
 	}
@@ -69,7 +69,7 @@ func (c linkedClient) call(ctx context.Context, op string, u *conn.UsersCall) er
 		return nil
 	}
 	e := failure(op, "", done, ctx.Err())
-	e.Shard = int64(u.Group)
+	e.Shard = int64(u.Shard)
 	if done.Cause.Reason == txn.ReasonMalformed { // the caller has checked the records
 		e.Kind = ErrUnsupported
 	}

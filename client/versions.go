@@ -39,7 +39,7 @@ func (t *Txn) keepVersionsFor(keys []string, values []txn.Value, l *slots.Layout
 // shardsOf returns the shards that are asked for some pages.
 func shardsOf(pages ...coordinator.Page) (shards conn.Shards) {
 	for i := range pages {
-		shards = shards.With(pages[i].Group)
+		shards = shards.With(pages[i].Shard)
 	}
 	return shards
 }
@@ -54,7 +54,7 @@ func (t *Txn) explainConflict(ctx context.Context, err error) {
 	if !ok || !isConflict(err) || conflict.Cause != nil || conflict.Key == "" || conflict.Shard < 0 {
 		return
 	}
-	probe, key := coordinator.Part{Group: wire.GroupID(conflict.Shard)}, []byte(conflict.Key)
+	probe, key := coordinator.Part{Shard: wire.ShardID(conflict.Shard)}, []byte(conflict.Key)
 	add := func(at txn.Position) {
 		probe.Work.Ranges = append(probe.Work.Ranges, txn.Range{Start: key, End: key, At: at})
 	}
@@ -63,7 +63,7 @@ func (t *Txn) explainConflict(ctx context.Context, err error) {
 	}
 	for _, p := range t.scanned() {
 		for _, r := range p.Work.Ranges {
-			if p.Group == probe.Group && bytes.Equal(r.Start, key) {
+			if p.Shard == probe.Shard && bytes.Equal(r.Start, key) {
 				add(r.At)
 			}
 		}

@@ -16,11 +16,11 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// requests counts the requests that a group receives from now on, by kind. On a busy machine the
+// requests counts the requests that a shard receives from now on, by kind. On a busy machine the
 // client sends copies, which do not count.
 func (f *fake) requests(g int) func() map[wire.Kind]int {
 	seen, bodies := map[wire.Kind]int{}, map[string]bool{}
-	f.on(g, func(g *fakeGroup) {
+	f.on(g, func(g *fakeShard) {
 		g.drop = func(fr wire.Frame) bool {
 			if !bodies[string(fr.Body)] {
 				seen[fr.Kind]++
@@ -30,7 +30,7 @@ func (f *fake) requests(g int) func() map[wire.Kind]int {
 		}
 	})
 	return func() (copied map[wire.Kind]int) {
-		f.on(g, func(*fakeGroup) { copied = maps.Clone(seen) })
+		f.on(g, func(*fakeShard) { copied = maps.Clone(seen) })
 		return copied
 	}
 }
@@ -90,7 +90,7 @@ func TestAViewOfOneShardIsOneRound(t *testing.T) {
 				}
 			}
 			seen, before := f.requests(0), 0
-			f.on(0, func(g *fakeGroup) { before = g.confirmed })
+			f.on(0, func(g *fakeShard) { before = g.confirmed })
 			err := db.View(ctx, func(ctx context.Context, tx *client.Txn) error { return c.view(ctx, f, tx) })
 			if want := name == "and fails"; errors.Is(err, failed) != want || err != nil && !want {
 				t.Fatal(err)
@@ -99,7 +99,7 @@ func TestAViewOfOneShardIsOneRound(t *testing.T) {
 			if !maps.Equal(got, c.want) {
 				t.Errorf("asked %v, want %v", got, c.want)
 			}
-			f.on(0, func(g *fakeGroup) {
+			f.on(0, func(g *fakeShard) {
 				if g.confirmed == before {
 					t.Error("the leader did not make sure that it leads")
 				}

@@ -163,7 +163,7 @@ func wrongTurnLength(t *testing.T) (wrong string) {
 		defer reader.Wait()
 		_ = db.Update(t.Context(), func(ctx context.Context, tx *client.Txn) error {
 			until := time.Now().Add(time.Duration(runs/2) * 90 * time.Millisecond)
-			f.on(0, func(g *fakeGroup) {
+			f.on(0, func(g *fakeShard) {
 				g.drop = func(fr wire.Frame) bool {
 					return fr.Kind == wire.KindRead && bytes.Contains(fr.Body, []byte(key)) && time.Now().Before(until)
 				}

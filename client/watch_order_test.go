@@ -15,7 +15,7 @@ import (
 func swapsCommits(t *testing.T) (wrong string) {
 	synctest.Test(t, func(t *testing.T) {
 		const commits = 40
-		d := newDistantAt(t, 2, 3, time.Millisecond, sites{ahead: map[wire.GroupID]time.Duration{0: 20 * time.Millisecond}})
+		d := newDistantAt(t, 2, 3, time.Millisecond, sites{ahead: map[wire.ShardID]time.Duration{0: 20 * time.Millisecond}})
 		db, ctx := d.open(), within(t, patience)
 		before, err := db.Stamp(ctx)
 		d.must(err)

@@ -155,7 +155,7 @@ func TestWatchWaitsForOpenVotes(t *testing.T) {
 	db := f.open()
 	a, b, c := f.keyAt(0, "a"), f.keyAt(1, "b"), f.keyAt(1, "c")
 	s := watchAfter(t, db, stampNow(t, db))
-	f.on(1, func(g *fakeGroup) {
+	f.on(1, func(g *fakeShard) {
 		asked := 0
 		g.filter = func(k wire.Kind) bool {
 			if k == wire.KindWatch {
@@ -196,7 +196,7 @@ func TestCommitsOfOneClientKeepTheirOrder(t *testing.T) {
 	db := f.open()
 	x, y, z := f.keyAt(0, "x"), f.keyAt(1, "y"), f.keyAt(2, "z")
 	s := watchAfter(t, db, stampNow(t, db))
-	f.on(0, func(g *fakeGroup) { g.ahead = 900 * time.Millisecond })
+	f.on(0, func(g *fakeShard) { g.ahead = 900 * time.Millisecond })
 	commits := [][]string{{x}, {y}, {x}, {y, z}}
 	for _, keys := range commits {
 		if err := db.Update(ctx, setting(nil, keys...)); err != nil {
@@ -212,19 +212,19 @@ func TestCommitsOfOneClientKeepTheirOrder(t *testing.T) {
 func TestStampIsBeforeLaterCommitsOfOthers(t *testing.T) {
 	f := newFake(t, 2)
 	db, other, y := f.open(), f.open(), f.keyAt(1, "y")
-	f.on(0, func(g *fakeGroup) { g.ahead = 900 * time.Millisecond })
-	f.on(1, func(g *fakeGroup) { g.filter = func(k wire.Kind) bool { return k != wire.KindCommit } })
+	f.on(0, func(g *fakeShard) { g.ahead = 900 * time.Millisecond })
+	f.on(1, func(g *fakeShard) { g.filter = func(k wire.Kind) bool { return k != wire.KindCommit } })
 	if now, later := stampNow(t, db), stamped(t, other, nil, y); later.Compare(now) <= 0 {
 		t.Errorf("%v came after %v", later, now)
 	}
-	f.on(1, func(g *fakeGroup) { g.filter = nil })
+	f.on(1, func(g *fakeShard) { g.filter = nil })
 }
 
 func TestStampFarAheadMovesNoClock(t *testing.T) {
 	f, ctx := newFake(t, 3), within(t, patience)
 	db := f.open()
 	y, z := f.keyAt(1, "y"), f.keyAt(2, "z")
-	f.on(0, func(g *fakeGroup) { g.ahead = time.Hour })
+	f.on(0, func(g *fakeShard) { g.ahead = time.Hour })
 	ahead := stamped(t, db, nil, f.keyAt(0, "x"))
 	for _, keys := range [][]string{{y}, {y, z}} {
 		stamp := ahead
@@ -271,7 +271,7 @@ func TestStampOfAnEarlierGenerationIsTooOld(t *testing.T) {
 	s := streamOf(t, db.Follow(within(t, patience), client.WatchOptions{}))
 	s.expect("kept")
 	var saved *participant.Staging
-	f.on(0, func(g *fakeGroup) {
+	f.on(0, func(g *fakeShard) {
 		data, _, _, _ := g.state.Snapshot().Piece(nil, 1<<20)
 		saved, g.ahead = g.state.Stage(), 900*time.Millisecond
 		if err := saved.Add(data); err != nil {
@@ -279,7 +279,7 @@ func TestStampOfAnEarlierGenerationIsTooOld(t *testing.T) {
 		}
 	})
 	lost := []client.Stamp{stamped(t, db, nil, "lost"), s.expect("lost").Stamp}
-	f.on(0, func(g *fakeGroup) {
+	f.on(0, func(g *fakeShard) {
 		*g.state, g.ahead = *participant.New(participant.Config{Map: f.topology.Map}), 0
 		g.state.Restore(saved)
 		g.state.RestoreCopy(wire.Generation(1).Base()+1, nil)
@@ -305,7 +305,7 @@ func TestIdleWatch(t *testing.T) {
 	eventually(t, "the stamp is committed", func() bool { return f.prepared() == 0 })
 	ctx, cancel := context.WithCancel(t.Context())
 	var before wire.Op
-	f.on(0, func(g *fakeGroup) {
+	f.on(0, func(g *fakeShard) {
 		asked := 0
 		before, g.watch = g.state.Applied(), func(wire.Frame) {
 			if asked++; asked == 3 {
@@ -314,7 +314,7 @@ func TestIdleWatch(t *testing.T) {
 		}
 	})
 	streamOf(t, db.Watch(ctx, opts)).fails(context.Canceled)
-	f.on(0, func(g *fakeGroup) {
+	f.on(0, func(g *fakeShard) {
 		if n := g.state.Applied() - before; n > 0 {
 			t.Errorf("%d entries", n)
 		}

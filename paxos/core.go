@@ -351,7 +351,7 @@ func (c *Core) send(to ReplicaID, f wire.Frame) {
 		c.sendGuest(c.guestAt(to), f)
 		return
 	}
-	f.Cluster, f.Group, f.Sender, f.Incarnation = c.cfg.Cluster, c.cfg.Group, c.cfg.Self, c.incarnation
+	f.Cluster, f.Shard, f.Sender, f.Incarnation = c.cfg.Cluster, c.cfg.Group, c.cfg.Self, c.incarnation
 	c.out.Send = append(c.out.Send, Envelope{To: to, Frame: f})
 }
 

@@ -511,7 +511,7 @@ func (g *group) offerToFastPath(h *host, f wire.Frame) bool {
 		return true
 	}
 	answer := frame(wire.KindAccepted, f.View, f.Op, 0, nil)
-	answer.Cluster, answer.Group, answer.Sender, answer.Incarnation = 1, 1, h.number(), h.disk.Incarnation
+	answer.Cluster, answer.Shard, answer.Sender, answer.Incarnation = 1, 1, h.number(), h.disk.Incarnation
 	g.send(h, Envelope{To: f.Sender, Frame: answer})
 	return true
 }

@@ -210,7 +210,7 @@ func (c *Core) stepForeign(m *Message) {
 
 // sendGuest queues a frame for the replica on a node.
 func (c *Core) sendGuest(node string, f wire.Frame) {
-	f.Cluster, f.Group, f.Sender, f.Incarnation = c.cfg.Cluster, c.cfg.Group, Guest, c.incarnation
+	f.Cluster, f.Shard, f.Sender, f.Incarnation = c.cfg.Cluster, c.cfg.Group, Guest, c.incarnation
 	c.out.Send = append(c.out.Send, Envelope{To: Guest, Frame: f, Node: node})
 }
 

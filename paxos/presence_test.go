@@ -88,7 +88,7 @@ func TestPresenceOfAMemberWhoseProcessHangs(t *testing.T) {
 	for range 400 {
 		l.pass(5 * wire.Millisecond)
 		f := frame(wire.KindAccepted, hung.promised, l.hosts[0].core.log.last(), 0, nil)
-		f.Cluster, f.Group, f.Sender, f.Incarnation = 1, 1, 2, hung.incarnation
+		f.Cluster, f.Shard, f.Sender, f.Incarnation = 1, 1, 2, hung.incarnation
 		l.step(l.hosts[0], f, false)
 	}
 	l.wants(t, "its kernel acknowledges", 0, 0, MemberPresent, MemberPresent, MemberSilent)

@@ -146,7 +146,7 @@ func (l *Limits) setDefaults() {
 // Config is the configuration of one replica. It does not change while the replica runs.
 type Config struct {
 	Cluster  wire.ClusterID
-	Group    wire.GroupID
+	Group    wire.ShardID
 	Self     ReplicaID
 	Replicas int // n, odd, at most wire.MaxReplicas
 	Timing   Timing
@@ -211,7 +211,7 @@ func (c *Config) Validate() error {
 // group is being formed, and whenever the replica promises a view; never for a log entry.
 type Promise struct {
 	Cluster     wire.ClusterID
-	Group       wire.GroupID
+	Group       wire.ShardID
 	Replica     ReplicaID
 	Incarnation Incarnation
 	// View is the highest promised view.

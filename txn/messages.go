@@ -135,11 +135,11 @@ type SessionReply struct {
 	Client  ClientID
 	First   uint64
 	Session wire.Op
-	// Generation is the group's generation.
+	// Generation is the shard's generation.
 	Generation wire.Generation
 	// Reserved: the session admits only transactions that delete one key.
 	Reserved bool
-	// Level is the feature level of the group. It may rise during the session.
+	// Level is the feature level of the shard. It may rise during the session.
 	Level wire.Level
 }
 
@@ -214,8 +214,8 @@ const (
 	// StatusFull: the command was rejected because of a limit in the log (sessions). Nothing was
 	// changed.
 	StatusFull
-	// StatusLost: the group has lost its data since the transaction began. It has no record of the
-	// transaction, and cannot know whether it had one. In a reply to a Commit: another group has
+	// StatusLost: the shard has lost its data since the transaction began. It has no record of the
+	// transaction, and cannot know whether it had one. In a reply to a Commit: another shard has
 	// lost its data, and the transaction was given up.
 	StatusLost
 )
@@ -239,7 +239,7 @@ type TxnReply struct {
 	Key []byte
 	// Early: the leader replies early to proposals.
 	Early bool
-	// Level is the feature level of the group.
+	// Level is the feature level of the shard.
 	Level wire.Level
 	// Failure is why an operation could not be executed (StatusNo). It is 0 if the validation
 	// failed.
@@ -266,7 +266,7 @@ type TxnReply struct {
 	// Stranded: the transaction that has locked Key waits for the shard Awaits, which does not
 	// serve (with Blocked).
 	Stranded bool
-	Awaits   wire.GroupID
+	Awaits   wire.ShardID
 }
 
 // EarlyReply is what a leader says about a proposal when the log has its entry, and before the
@@ -279,7 +279,7 @@ type EarlyReply struct {
 	Hash   uint64
 	Status Status
 	Key    []byte // see [TxnReply]
-	// View is the leader's view, and Incarnations has the incarnations of all members of its group.
+	// View is the leader's view, and Incarnations has the incarnations of all members of its shard.
 	View         wire.View
 	Incarnations []wire.Incarnation
 	// Time is the latest timestamp that this leader's log can give to the commit or the vote. The
@@ -299,7 +299,7 @@ const (
 	ReasonOverloaded
 	// ReasonWaited: the request has waited too long for the outcome of another transaction.
 	ReasonWaited
-	// ReasonWrongShard: a key does not belong to this group, or its slots have changed.
+	// ReasonWrongShard: a key does not belong to this shard, or its slots have changed.
 	ReasonWrongShard
 	// ReasonTooLarge: a key, value or transaction exceeds a limit. Detail names it.
 	ReasonTooLarge
@@ -317,7 +317,7 @@ const (
 	// ReasonOutOfMemory: a node has no room for more data. Detail names the node and what to do.
 	// Retrying does not help, but deleting data does.
 	ReasonOutOfMemory
-	// ReasonDataLoss: the group has lost its data. It stays closed until a replica with the data is
+	// ReasonDataLoss: the shard has lost its data. It stays closed until a replica with the data is
 	// back, or an operator decides.
 	ReasonDataLoss
 	// ReasonDenied: the user lacks the right, or its credential is revoked. Detail names the user

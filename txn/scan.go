@@ -33,7 +33,7 @@ type ScanRequest struct {
 	Time      Timestamp
 	TimeOfDay bool // see [ReadRequest]
 	// Copy asks a replica for its own copy, whether it leads or not: everything that it has
-	// applied, without writes whose outcome is pending. It is for groups that no longer have a
+	// applied, without writes whose outcome is pending. It is for shards that no longer have a
 	// leader.
 	Copy bool
 	// CountOnly asks for the number of keys in place of the pairs. Limit has no effect then.

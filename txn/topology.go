@@ -31,7 +31,7 @@ func TopologyDigest(body []byte) uint64 { return max(1, xxhash.Sum64(body)) }
 // knows them. Older nodes send no epochs and no versions, which then count as zero.
 type TopologyReply struct {
 	Topology topology.Topology
-	// Epochs has the epoch in which each of Topology.Groups has these members.
+	// Epochs has the epoch in which each of Topology.Shards has these members.
 	Epochs []wire.Epoch
 	// Versions has the version of the address of each of Topology.Nodes.
 	Versions []NodeVersion
@@ -52,8 +52,8 @@ func (v NodeVersion) compare(w NodeVersion) int {
 	return cmp.Or(cmp.Compare(v.Disks, w.Disks), cmp.Compare(v.Disk, w.Disk), cmp.Compare(v.Starts, w.Starts))
 }
 
-// Epoch returns the epoch of the members of a group.
-func (r *TopologyReply) Epoch(g wire.GroupID) wire.Epoch {
+// Epoch returns the epoch of the members of a shard.
+func (r *TopologyReply) Epoch(g wire.ShardID) wire.Epoch {
 	if int64(g) >= int64(len(r.Epochs)) {
 		return 0
 	}
@@ -72,7 +72,7 @@ func (r *TopologyReply) node(name string) (n topology.Node, v NodeVersion, ok bo
 	return r.Topology.Nodes[i], v, true
 }
 
-// Merge returns what is known after another reply of the same founding. The members of each group
+// Merge returns what is known after another reply of the same founding. The members of each shard
 // come from the later epoch, and each address from the higher version. So a node that is behind
 // takes nothing back. A node that the other reply lacks is dropped, unless it is a member or that
 // reply is behind. Shards and facts about slots come from both. A reply of a cluster that was
@@ -110,17 +110,17 @@ func (r *TopologyReply) mergeShards(other *TopologyReply) (out TopologyReply, be
 	out.Founded = max(r.Founded, other.Founded)
 	out.Slots, _ = r.Slots.With(other.Slots...)
 	for i := range max(len(t.Groups), len(o.Groups)) {
-		from, g := r, wire.GroupID(i)
+		from, g := r, wire.ShardID(i)
 		if i >= len(t.Groups) || i < len(o.Groups) && other.Epoch(g) > r.Epoch(g) {
 			from = other
 		}
-		group := from.Topology.Groups[g]
+		shard := from.Topology.Groups[g]
 		if out.Slots.Removed(g) {
-			group.Members = nil
+			shard.Members = nil
 		} else {
 			behind = behind || other.Epoch(g) < r.Epoch(g) || i >= len(o.Groups)
 		}
-		out.Topology.Groups, out.Epochs = append(out.Topology.Groups, group), append(out.Epochs, from.Epoch(g))
+		out.Topology.Groups, out.Epochs = append(out.Topology.Groups, shard), append(out.Epochs, from.Epoch(g))
 	}
 	return out, behind
 }

@@ -13,16 +13,16 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// reply builds a reply from nodes such as "a1", which is node a at its first address, and groups
+// reply builds a reply from nodes such as "a1", which is node a at its first address, and shards
 // such as "2abc", which has the members a, b and c in epoch 2.
-func reply(nodes string, groups ...string) *txn.TopologyReply {
-	r := &txn.TopologyReply{Topology: topology.Topology{Cluster: 1, Map: topology.NewMap(uint32(len(groups)))}}
+func reply(nodes string, shards ...string) *txn.TopologyReply {
+	r := &txn.TopologyReply{Topology: topology.Topology{Cluster: 1, Map: topology.NewMap(uint32(len(shards)))}}
 	for _, n := range strings.Fields(nodes) {
 		r.Topology.Nodes = append(r.Topology.Nodes, topology.Node{Name: n[:1], Host: n, Port: 7000})
 		r.Versions = append(r.Versions, txn.NodeVersion{Disks: 1, Starts: uint64(n[1] - '0')})
 	}
-	for _, g := range groups {
-		r.Topology.Groups = append(r.Topology.Groups, topology.Group{Members: strings.Split(g[1:], "")})
+	for _, g := range shards {
+		r.Topology.Groups = append(r.Topology.Groups, topology.Shard{Members: strings.Split(g[1:], "")})
 		r.Epochs = append(r.Epochs, wire.Epoch(g[0]-'0'))
 	}
 	return r
@@ -77,7 +77,7 @@ func TestMergeOfAddedAndRemovedShards(t *testing.T) {
 	later.Slots = slots.Facts{{Shard: 1, Version: 8, Removed: true}, {Shard: 2, Version: 9, Slots: slots.AtFounding(topology.NewMap(2), 1)}}
 	for _, got := range []txn.TopologyReply{founded.Merge(later), later.Merge(founded)} {
 		owners, err := got.Layout().Owners(slots.All())
-		if err = errors.Join(err, got.Topology.Validate()); err != nil || !slices.Equal(owners, []wire.GroupID{0, 2}) || got.Topology.Replicas(1) != 0 {
+		if err = errors.Join(err, got.Topology.Validate()); err != nil || !slices.Equal(owners, []wire.ShardID{0, 2}) || got.Topology.Replicas(1) != 0 {
 			t.Errorf("%+v has the owners %v: %v", got, owners, err)
 		}
 	}

@@ -51,7 +51,7 @@ var attacks = []attack{
 	{"stale incarnation", (*Attacker).staleIncarnation},
 	{"unknown member", (*Attacker).unknownMember},
 	{"wrong source", (*Attacker).wrongSource},
-	{"another group", (*Attacker).anotherGroup},
+	{"another group", (*Attacker).anotherShard},
 	{"another kind", (*Attacker).anotherKind},
 	{"out of range", (*Attacker).outOfRange},
 	{"oversized", (*Attacker).oversized},
@@ -215,12 +215,12 @@ func (a *Attacker) wrongSource() []byte {
 	return Wrap(from, Addr(to), Seal(f))
 }
 
-func (a *Attacker) anotherGroup() []byte {
+func (a *Attacker) anotherShard() []byte {
 	f, to := a.frame()
 	if a.heads() {
 		f.Cluster ^= 1 << a.rng.IntN(64)
 	} else {
-		f.Group ^= 1 << a.rng.IntN(32)
+		f.Shard ^= 1 << a.rng.IntN(32)
 	}
 	return a.wrap(f, to)
 }
@@ -364,7 +364,7 @@ func (a *Attacker) falseProposal() []byte {
 	return Wrap(client, Addr(to), seal(f, key))
 }
 
-// noise has random content, sometimes with the ports of the group.
+// noise has random content, sometimes with the ports of the shard.
 func (a *Attacker) noise() []byte {
 	b := make([]byte, a.rng.IntN(1500))
 	for i := range b {

@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// The group has five replicas. Replica 0 leads, and replica 1 is the follower under attack. The
+// The shard has five replicas. Replica 0 leads, and replica 1 is the follower under attack. The
 // follower has stored the ops up to Held, and the leader has sent those up to Last. The ops of
 // their epoch begin after Base.
 const (
@@ -18,7 +18,7 @@ const (
 	Last     = Base + 9
 
 	Cluster = wire.ClusterID(0xc1)
-	Group   = wire.GroupID(7)
+	Shard   = wire.ShardID(7)
 	View    = wire.View(1<<48 | 5)
 	// Base is the base of the view's epoch; a test compares it.
 	Base = wire.Op(1) << 48
@@ -29,8 +29,8 @@ const (
 	proposalHead = 40
 )
 
-// Key is the key of the group, ClientKey the key of its clients, and otherKey the key of another
-// group.
+// Key is the key of the shard, ClientKey the key of its clients, and otherKey the key of another
+// shard.
 var (
 	Key       = [wire.KeySize]byte{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}
 	ClientKey = [wire.KeySize]byte{2, 4, 6, 8, 10, 12, 14, 16, 1, 3, 5, 7, 9, 11, 13, 15}
@@ -51,25 +51,25 @@ func Accept(op wire.Op) wire.Frame {
 	for i := range body {
 		body[i] = byte(op)
 	}
-	return wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Cluster: Cluster, Group: Group, View: View, Op: op, Chosen: op - 1,
+	return wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Cluster: Cluster, Shard: Shard, View: View, Op: op, Chosen: op - 1,
 		Sender: Leader, Incarnation: Incarnation(Leader)}, Body: body}
 }
 
 // Accepted returns a member's acknowledgement.
 func Accepted(from wire.ReplicaID, op wire.Op) wire.Frame {
-	return wire.Frame{Header: wire.Header{Kind: wire.KindAccepted, Cluster: Cluster, Group: Group, View: View, Op: op,
+	return wire.Frame{Header: wire.Header{Kind: wire.KindAccepted, Cluster: Cluster, Shard: Shard, View: View, Op: op,
 		Sender: from, Incarnation: Incarnation(from)}}
 }
 
 // ReadIndexProbe returns a read-index probe of the leader.
 func ReadIndexProbe(nonce uint64) wire.Frame {
-	return wire.Frame{Header: wire.Header{Kind: wire.KindReadIndexProbe, Cluster: Cluster, Group: Group, View: View, Chosen: wire.Op(nonce),
+	return wire.Frame{Header: wire.Header{Kind: wire.KindReadIndexProbe, Cluster: Cluster, Shard: Shard, View: View, Chosen: wire.Op(nonce),
 		Sender: Leader, Incarnation: Incarnation(Leader)}}
 }
 
 // ReadIndexReply returns the follower's reply to a read-index probe.
 func ReadIndexReply(nonce uint64) wire.Frame {
-	return wire.Frame{Header: wire.Header{Kind: wire.KindReadIndexReply, Cluster: Cluster, Group: Group, View: View, Chosen: wire.Op(nonce),
+	return wire.Frame{Header: wire.Header{Kind: wire.KindReadIndexReply, Cluster: Cluster, Shard: Shard, View: View, Chosen: wire.Op(nonce),
 		Sender: Follower, Incarnation: Incarnation(Follower)}}
 }
 
@@ -79,7 +79,7 @@ func Propose(seq int) wire.Frame {
 	for i := range p.Cells {
 		p.Cells[i] = wire.Cell(len(p.Cells)*seq+i) & wire.CellMask
 	}
-	return wire.Frame{Header: wire.Header{Kind: wire.KindPropose, Cluster: Cluster, Group: Group, Chosen: 99, Sender: wire.ClientSender}, Body: p.Append(nil)}
+	return wire.Frame{Header: wire.Header{Kind: wire.KindPropose, Cluster: Cluster, Shard: Shard, Chosen: 99, Sender: wire.ClientSender}, Body: p.Append(nil)}
 }
 
 // client is the address of a client.

@@ -58,7 +58,7 @@ func extend(p []byte, kind byte) []byte {
 	return p
 }
 
-// NewIPv6 returns an attacker of the group at the addresses of [Addr6].
+// NewIPv6 returns an attacker of the shard at the addresses of [Addr6].
 func NewIPv6(seed uint64) *Attacker {
 	a := New(seed)
 	a.ipv6 = true

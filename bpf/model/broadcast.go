@@ -14,7 +14,7 @@ func (m *Machine) Egress(packet []byte) [][]byte {
 	if reason != ReasonNone || d.flags&^(silent|encrypted) != broadcast {
 		return [][]byte{packet}
 	}
-	s := m.find(Key{d.from, d.Group})
+	s := m.find(Key{d.from, d.Shard})
 	if s == nil {
 		m.Elsewhere[ReasonNoSlot]++
 		return [][]byte{packet}
@@ -110,7 +110,7 @@ func (m *Machine) Broadcast(from wire.Addr, payload []byte) (to []wire.Addr, fra
 		return nil, nil
 	}
 	d := datagram{from: from, exact: true, frame: payload, header: parseHeader(payload)}
-	s := m.find(Key{from, d.Group})
+	s := m.find(Key{from, d.Shard})
 	if s == nil || d.flags&^(silent|encrypted) != broadcast {
 		return nil, nil
 	}

@@ -145,7 +145,7 @@ func (c *Config) acceptedFrame(key Key, view wire.View, op wire.Op) []byte {
 
 // answerFrame returns a frame from this replica, with a MAC under a key.
 func (c *Config) answerFrame(key Key, seal wire.Key, h wire.Header, body []byte) []byte {
-	h.Cluster, h.Group, h.Sender, h.Incarnation = c.Cluster, key.Group, c.Self, c.Members[c.Self].Incarnation
+	h.Cluster, h.Shard, h.Sender, h.Incarnation = c.Cluster, key.Shard, c.Self, c.Members[c.Self].Incarnation
 	b, err := (&wire.Frame{Header: h, Body: body}).Append(nil)
 	if err != nil {
 		panic(err) // the body is small

@@ -64,7 +64,7 @@ func parseHeader(b []byte) header {
 	return header{
 		version: b[4], kind: b[5], flags: le.Uint16(b[6:]), reserved: le.Uint16(b[50:]), length: le.Uint32(b[20:]),
 		Header: wire.Header{
-			Cluster: wire.ClusterID(le.Uint64(b[8:])), Group: wire.GroupID(le.Uint32(b[16:])),
+			Cluster: wire.ClusterID(le.Uint64(b[8:])), Shard: wire.ShardID(le.Uint32(b[16:])),
 			View: wire.View(le.Uint64(b[24:])), Op: wire.Op(le.Uint64(b[32:])), Chosen: wire.Op(le.Uint64(b[40:])),
 			Sender: wire.ReplicaID(le.Uint16(b[48:])), Incarnation: wire.Incarnation(le.Uint32(b[52:])),
 		},
@@ -81,7 +81,7 @@ func (m *Machine) Datagram(from, to wire.Addr, payload []byte) (v Verdict, answe
 	}
 	d.header = parseHeader(payload)
 	d.openTrain()
-	if s := m.find(Key{to, d.Group}); s != nil {
+	if s := m.find(Key{to, d.Shard}); s != nil {
 		d.hardware = s.hardwareFor(&d)
 	}
 	return m.handle(&d)
@@ -100,7 +100,7 @@ func (s *Slot) hardwareFor(d *datagram) [6]byte {
 
 // handle handles a datagram, and counts it.
 func (m *Machine) handle(d *datagram) (Verdict, []byte) {
-	s := m.find(Key{d.to, d.Group})
+	s := m.find(Key{d.to, d.Shard})
 	if s == nil {
 		m.Elsewhere[ReasonNoSlot]++
 		return Pass, nil
@@ -138,7 +138,7 @@ func (s *Slot) decide(d *datagram) (Reason, []byte) {
 }
 
 func (c *Config) isOurs(d *datagram, key Key) bool {
-	return d.hardware == c.Hardware && d.to == c.Members[c.Self].Addr && d.Group == key.Group
+	return d.hardware == c.Hardware && d.to == c.Members[c.Self].Addr && d.Shard == key.Shard
 }
 
 // identity checks sender and destination against the configuration.

@@ -29,7 +29,7 @@ func siege(a *hostile.Attacker, family layout) error {
 		addr = func(r wire.ReplicaID) wire.Addr { return hostile.Addr6(hostile.Addr(r)) }
 	}
 	m := NewMachine(8)
-	f, l := m.Open(Key{addr(hostile.Follower), hostile.Group}), m.Open(Key{addr(hostile.Leader), hostile.Group})
+	f, l := m.Open(Key{addr(hostile.Follower), hostile.Shard}), m.Open(Key{addr(hostile.Leader), hostile.Shard})
 	f.Arm(besieged(hostile.Follower, addr), hostile.Base)
 	l.Lead(besieged(hostile.Leader, addr), make([]wire.Op, hostile.Members), hostile.Last)
 	for _, p := range hostile.Genuine() {

@@ -19,10 +19,10 @@ type Hardware [6]byte
 // Key identifies a slot.
 type Key struct {
 	Addr  wire.Addr
-	Group wire.GroupID
+	Shard wire.ShardID
 }
 
-// Member is one replica of a group.
+// Member is one replica of a shard.
 type Member struct {
 	Addr        wire.Addr
 	Incarnation wire.Incarnation

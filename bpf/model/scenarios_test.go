@@ -34,7 +34,7 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-const group = wire.GroupID(3)
+const shard = wire.ShardID(3)
 
 func addr(i int) wire.Addr {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}), 7000)
@@ -49,7 +49,7 @@ func config(n int, self wire.ReplicaID) Config {
 }
 
 func sealed(c Config, f wire.Frame) []byte {
-	f.Cluster, f.Group = c.Cluster, group
+	f.Cluster, f.Shard = c.Cluster, shard
 	b, err := f.Append(nil)
 	if err != nil {
 		panic(err)
@@ -70,7 +70,7 @@ func acceptedOf(c Config, from wire.ReplicaID, op wire.Op) []byte {
 
 func follower(logSlots int) (*Machine, *Slot, Config) {
 	m := NewMachine(logSlots)
-	s := m.Open(Key{addr(1), group})
+	s := m.Open(Key{addr(1), shard})
 	c := config(3, 1)
 	s.Arm(c, 0)
 	return m, s, c
@@ -78,7 +78,7 @@ func follower(logSlots int) (*Machine, *Slot, Config) {
 
 func leader(n int) (*Machine, *Slot, Config) {
 	m := NewMachine(1)
-	s := m.Open(Key{addr(0), group})
+	s := m.Open(Key{addr(0), shard})
 	c := config(n, 0)
 	s.Lead(c, make([]wire.Op, n), 100)
 	return m, s, c
@@ -220,7 +220,7 @@ func aLaterGenerationHasItsOwnOps() error {
 		base := generation.Base()
 		m, c, l := NewMachine(4), config(3, 1), config(3, 0)
 		c.View, l.View = generation.Epoch().First()+3, generation.Epoch().First()+3
-		f, s := m.Open(Key{addr(1), group}), m.Open(Key{addr(0), group})
+		f, s := m.Open(Key{addr(1), shard}), m.Open(Key{addr(0), shard})
 		f.Arm(c, base)
 		s.Lead(l, make([]wire.Op, 3), base)
 		for _, op := range []wire.Op{0, 1, base, base - 1, base + 2, base - 1<<44 + 1, base + 1<<44, base + 1<<44 + 1, base + 1<<48 + 1} {
@@ -371,7 +371,7 @@ func whatIsRecordedIsRead() error {
 		for i := range p.Cells {
 			p.Cells[i] = cell
 		}
-		f := wire.Frame{Header: wire.Header{Kind: wire.KindPropose, Cluster: c.Cluster, Group: group, Sender: wire.ClientSender}, Body: p.Append(nil)}
+		f := wire.Frame{Header: wire.Header{Kind: wire.KindPropose, Cluster: c.Cluster, Shard: shard, Sender: wire.ClientSender}, Body: p.Append(nil)}
 		b, err := f.Append(nil)
 		if err != nil {
 			return err

@@ -31,7 +31,7 @@ func (c *Cluster) ShardOutage(t testing.TB, shard uint32) (end func()) {
 	if !c.hasShard(shard) {
 		t.Fatalf("anodetest: no node that runs has a shard %d", shard)
 	}
-	return c.cuts.begin(t, cut{shard: wire.GroupID(shard)})
+	return c.cuts.begin(t, cut{shard: wire.ShardID(shard)})
 }
 
 func (c *Cluster) hasShard(shard uint32) bool {
@@ -50,7 +50,7 @@ func (c *Cluster) hasShard(shard uint32) bool {
 // cut is what is cut off: the client with a port or, if that is 0, a shard.
 type cut struct {
 	port  uint16
-	shard wire.GroupID
+	shard wire.ShardID
 }
 
 // cuts counts those that have begun and not ended.
@@ -59,7 +59,7 @@ type cuts struct {
 	open map[cut]int
 }
 
-func (c *cuts) has(shard wire.GroupID, peer wire.Addr) bool {
+func (c *cuts) has(shard wire.ShardID, peer wire.Addr) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.open[cut{shard: shard}] > 0 || peer.Port() != 0 && c.open[cut{port: peer.Port()}] > 0

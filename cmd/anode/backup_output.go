@@ -91,11 +91,11 @@ func listShards(ids []topology.ID) string {
 
 // stranded returns an error if shards are on nodes that are not backed up here.
 func (r *backupRun) stranded(report *backup.Report) (err error) {
-	groups := r.Topology().Groups
+	shards := r.Topology().Groups
 	for _, id := range report.Stranded {
-		if int(id) < len(groups) {
+		if int(id) < len(shards) {
 			err = errors.Join(err, fmt.Errorf("%v is on the nodes %s, and %s has no recent backup of any of them",
-				id, printable.Line(strings.Join(groups[id].Members, ", ")), r.into))
+				id, printable.Line(strings.Join(shards[id].Members, ", ")), r.into))
 		}
 	}
 	if err == nil {

@@ -318,9 +318,9 @@ func (p *processes) tellsWhatToDo() {
 }
 
 // refuses checks that `anode recover` fails with a reason.
-func (p *processes) refuses(what string, node int, group, why string) {
+func (p *processes) refuses(what string, node int, shard, why string) {
 	p.t.Helper()
-	out, errs, exit := run(p.t, "recover", "--admin", p.admin(node), "--shard", group, "--accept-data-loss")
+	out, errs, exit := run(p.t, "recover", "--admin", p.admin(node), "--shard", shard, "--accept-data-loss")
 	if exit != 1 || out != "" || strings.Count(errs, "\n") != 1+strings.Count(errs, "waiting for") || !strings.Contains(errs, why) {
 		p.t.Errorf("%s: exit code %d, %q, %q", what, exit, out, errs)
 	}

@@ -25,8 +25,8 @@ func TestFormatBytes(t *testing.T) {
 
 // The table is in the order of the shards. What to do about a lost shard is printed once.
 func TestTable(t *testing.T) {
-	replica := func(group topology.ID, r admin.ReplicaStatus) admin.ReplicaStatus {
-		r.Shard = group
+	replica := func(shard topology.ID, r admin.ReplicaStatus) admin.ReplicaStatus {
+		r.Shard = shard
 		return r
 	}
 	lost := admin.ReplicaStatus{Status: "recovering", Lost: true, Leads: true, Decide: "anode recover --shard 1"}

@@ -66,7 +66,7 @@ func TestStoredNamesAreHarmless(t *testing.T) {
 	t.Parallel()
 	host, dir := loopback(), t.TempDir()
 	names := []string{"rack1/n1", forgery, "-a, $(touch ran)", "n4"}
-	top := topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Group{{Members: names[:3]}}}
+	top := topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: names[:3]}}}
 	for i, name := range names {
 		top.Nodes = append(top.Nodes, topology.Node{Name: name, Host: host, Port: uint16(7000 + 100*i)})
 	}

@@ -5,7 +5,7 @@
 // it as a C struct. Bodies are MessagePack and opaque to the kernel.
 //
 //	 0         4    5    6      8           16       20       24
-//	 | magic   |ver |kind|flags | cluster   | group  | length |
+//	 | magic   |ver |kind|flags | cluster   | shard  | length |
 //	24          32          40          48      50      52       56          64
 //	 | view     | op        | chosen    |sender| zero | incarn. | mac       | body ...
 //

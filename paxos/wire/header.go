@@ -34,7 +34,7 @@ const (
 	offKind        = 5
 	offFlags       = 6
 	offCluster     = 8
-	offGroup       = 16
+	offShard       = 16
 	offLength      = 20
 	offView        = 24
 	offOp          = 32
@@ -50,8 +50,8 @@ const (
 var (
 	exact = [1]struct{}{}
 	_     = exact[offCluster-(offFlags+2)]
-	_     = exact[offGroup-(offCluster+8)]
-	_     = exact[offLength-(offGroup+4)]
+	_     = exact[offShard-(offCluster+8)]
+	_     = exact[offLength-(offShard+4)]
 	_     = exact[offView-(offLength+4)]
 	_     = exact[offOp-(offView+8)]
 	_     = exact[offChosen-(offOp+8)]
@@ -61,7 +61,7 @@ var (
 	_     = exact[offMAC-(offIncarnation+4)]
 	_     = exact[HeaderSize-(offMAC+8)]
 	_     = exact[offCluster%8+offView%8+offOp%8+offChosen%8+offMAC%8]
-	_     = exact[offGroup%4+offLength%4+offIncarnation%4+offFlags%2+offSender%2]
+	_     = exact[offShard%4+offLength%4+offIncarnation%4+offFlags%2+offSender%2]
 )
 
 // Flags are the flags of a frame.
@@ -86,12 +86,12 @@ const FlagEncrypted Flags = 1 << 3
 
 // Header is the fixed part of a frame. Fields that a kind does not use are zero.
 //
-// Between the replicas of a group, Op is the number of a log entry, and Chosen is the last chosen
+// Between the replicas of a shard, Op is the number of a log entry, and Chosen is the last chosen
 // op. Requests and replies of clients concern no single log entry, and use the two fields for
 // something else:
 //
 //   - In a request, Op is 0, and Chosen is a proof of the client's address, see [AddressProofs].
-//   - In a reply, Op is the time by the wall clocks of the group in nanoseconds, or 0 if the
+//   - In a reply, Op is the time by the wall clocks of the shard in nanoseconds, or 0 if the
 //     replica does not lead, and Chosen is a new proof.
 //
 // The comments of some kinds name further exceptions, for example [KindTopology].
@@ -99,7 +99,7 @@ type Header struct {
 	Kind        Kind
 	Flags       Flags
 	Cluster     ClusterID
-	Group       GroupID
+	Shard       ShardID
 	View        View
 	Op          Op
 	Chosen      Op
@@ -151,7 +151,7 @@ func (f *Frame) AppendHeader(dst []byte) []byte {
 	h[offKind] = uint8(f.Kind)
 	le.PutUint16(h[offFlags:], uint16(f.Flags))
 	le.PutUint64(h[offCluster:], uint64(f.Cluster))
-	le.PutUint32(h[offGroup:], uint32(f.Group))
+	le.PutUint32(h[offShard:], uint32(f.Shard))
 	le.PutUint32(h[offLength:], uint32(len(f.Body)))
 	le.PutUint64(h[offView:], uint64(f.View))
 	le.PutUint64(h[offOp:], uint64(f.Op))
@@ -206,7 +206,7 @@ func Parse(b []byte) (f Frame, raw, rest []byte, err error) {
 		return f, nil, nil, ErrReserved
 	}
 	f.Cluster = ClusterID(le.Uint64(b[offCluster:]))
-	f.Group = GroupID(le.Uint32(b[offGroup:]))
+	f.Shard = ShardID(le.Uint32(b[offShard:]))
 	f.View = View(le.Uint64(b[offView:]))
 	f.Op = Op(le.Uint64(b[offOp:]))
 	f.Chosen = Op(le.Uint64(b[offChosen:]))

@@ -19,7 +19,7 @@ type cHeader struct {
 	kind        uint8
 	flags       uint16
 	cluster     uint64
-	group       uint32
+	shard       uint32
 	length      uint32
 	view        uint64
 	op          uint64
@@ -44,7 +44,7 @@ func TestHeaderIsAStructWithoutPadding(t *testing.T) {
 		{"kind", offKind, unsafe.Offsetof(h.kind)},
 		{"flags", offFlags, unsafe.Offsetof(h.flags)},
 		{"cluster", offCluster, unsafe.Offsetof(h.cluster)},
-		{"group", offGroup, unsafe.Offsetof(h.group)},
+		{"group", offShard, unsafe.Offsetof(h.shard)},
 		{"length", offLength, unsafe.Offsetof(h.length)},
 		{"view", offView, unsafe.Offsetof(h.view)},
 		{"op", offOp, unsafe.Offsetof(h.op)},
@@ -63,7 +63,7 @@ func TestHeaderIsAStructWithoutPadding(t *testing.T) {
 // sample returns a frame whose fields all differ, so that swapped fields are detected.
 func sample() *Frame {
 	return &Frame{Header: Header{
-		Kind: KindAccept, Flags: FlagBroadcast, Cluster: 0x1112131415161718, Group: 0x21222324,
+		Kind: KindAccept, Flags: FlagBroadcast, Cluster: 0x1112131415161718, Shard: 0x21222324,
 		View: 0x3132333435363738, Op: 0x4142434445464748, Chosen: 0x5152535455565758,
 		Sender: 0x6162, Incarnation: 0x71727374,
 	}, Body: []byte("body")}
@@ -135,7 +135,7 @@ func drawFrame(t *rapid.T, label string) *Frame {
 			Kind:        kinds.Draw(t, label+" kind"),
 			Flags:       rapid.SampledFrom([]Flags{0, FlagBroadcast}).Draw(t, label+" flags"),
 			Cluster:     ClusterID(rapid.Uint64().Draw(t, label+" cluster")),
-			Group:       GroupID(rapid.Uint32().Draw(t, label+" group")),
+			Shard:       ShardID(rapid.Uint32().Draw(t, label+" group")),
 			View:        View(rapid.Uint64().Draw(t, label+" view")),
 			Op:          Op(rapid.Uint64().Draw(t, label+" op")),
 			Chosen:      Op(rapid.Uint64().Draw(t, label+" chosen")),

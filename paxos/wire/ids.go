@@ -9,9 +9,9 @@ import (
 type (
 	// ClusterID identifies a cluster. Frames of other clusters are rejected.
 	ClusterID uint64
-	// GroupID identifies a replication group. A group holds the data of one shard.
-	GroupID uint32
-	// ReplicaID is the index of a replica in its group, 0 to n-1; n is at most [MaxReplicas].
+	// ShardID identifies a replication shard. A shard holds the data of one shard.
+	ShardID uint32
+	// ReplicaID is the index of a replica in its shard, 0 to n-1; n is at most [MaxReplicas].
 	ReplicaID uint16
 	// Incarnation counts the starts of one replica. It is synced to disk before the replica sends
 	// anything.
@@ -20,15 +20,15 @@ type (
 	// half is the epoch, so every frame with a view has an epoch, and a later epoch is a later
 	// view.
 	View uint64
-	// Epoch is a generation of a group, in the upper half, and one of the configurations in it. A
-	// configuration is a numbered list of the group's members. Its number rises with each change
+	// Epoch is a generation of a shard, in the upper half, and one of the configurations in it. A
+	// configuration is a numbered list of the shard's members. Its number rises with each change
 	// of them, and stays when a generation begins.
 	Epoch uint32
-	// Generation counts how often a group has begun again. It rises when a first formation is
+	// Generation counts how often a shard has begun again. It rises when a first formation is
 	// retried, and later only when an operator accepts a loss of data.
 	Generation uint16
 	// Op is the number of a log entry. Each generation has its own range of numbers, so no two
-	// entries of a group ever have the same one. The first generation begins after 0, which stands
+	// entries of a shard ever have the same one. The first generation begins after 0, which stands
 	// for the empty log.
 	Op uint64
 	// Level is a feature level: the version of what log entries mean. See package participant.
@@ -38,7 +38,7 @@ type (
 )
 
 const (
-	// MaxReplicas bounds the members of a group. The kernel programs unroll loops to this number.
+	// MaxReplicas bounds the members of a shard. The kernel programs unroll loops to this number.
 	MaxReplicas = 9
 	// ClientSender is the Header.Sender of a client.
 	ClientSender ReplicaID = 0xFFFF
@@ -96,7 +96,7 @@ func (g Generation) Base() Op { return Op(g) << baseShift }
 // Generation returns the generation whose log contains the op.
 func (op Op) Generation() Generation { return Generation(op >> baseShift) }
 
-func (g GroupID) String() string   { return "shard " + strconv.FormatUint(uint64(g), 10) }
+func (g ShardID) String() string   { return "shard " + strconv.FormatUint(uint64(g), 10) }
 func (r ReplicaID) String() string { return "replica " + strconv.FormatUint(uint64(r), 10) }
 
 // Time is a time of the local boot-time clock, in nanoseconds, and Duration the difference of two.

@@ -6,7 +6,7 @@ import "fmt"
 // kernel programs know some of them.
 type Kind uint8
 
-// Messages between replicas of one group. Package paxos defines their bodies.
+// Messages between replicas of one shard. Package paxos defines their bodies.
 const (
 	// KindAccept carries one log entry from the leader. It is alone in its datagram.
 	KindAccept Kind = 1
@@ -41,15 +41,15 @@ const (
 	KindNotice Kind = 23
 )
 
-// Messages between replicas of different groups, about transactions in which both groups take part.
-// Package txn/twopc defines their bodies. Header.Group is the sender's group.
+// Messages between replicas of different shards, about transactions in which both shards take part.
+// Package txn/twopc defines their bodies. Header.Shard is the sender's shard.
 const (
 	KindInquiry      Kind = 32
 	KindInquiryReply Kind = 33
-	// KindRollbackInquiry asks what another group has lost, and how far it rolls back.
+	// KindRollbackInquiry asks what another shard has lost, and how far it rolls back.
 	KindRollbackInquiry Kind = 34
 	KindRollbackReply   Kind = 35
-	// KindLoad carries keys of slots that move. KindSurvey asks which slots another group has. Both
+	// KindLoad carries keys of slots that move. KindSurvey asks which slots another shard has. Both
 	// are also commands. Package internal/txn/move defines their bodies.
 	KindLoad        Kind = 36
 	KindLoadReply   Kind = 37
@@ -66,7 +66,7 @@ const (
 	// KindCollect removes old versions, KindAdvance advances the hybrid logical clock.
 	KindCollect Kind = 43
 	KindAdvance Kind = 44
-	// KindLevel raises the feature level of the group.
+	// KindLevel raises the feature level of the shard.
 	KindLevel Kind = 45
 	// KindRollback removes the newest transactions after a loss of data.
 	KindRollback Kind = 46
@@ -102,7 +102,7 @@ const (
 	// nonce. The reply echoes it, and its Header.Op is the cluster's founding number, or 0 if there
 	// is none yet. It is 0, and Header.Incarnation is 1, if most nodes have another number than
 	// this one. If the question has the number in its Header.Op, the reply may lack its body.
-	// Header.Group of the reply, and of a base port's [KindChallenge], is the node's [Encryption].
+	// Header.Shard of the reply, and of a base port's [KindChallenge], is the node's [Encryption].
 	KindTopology    Kind = 64
 	KindRead        Kind = 65
 	KindValidate    Kind = 66
@@ -117,7 +117,7 @@ const (
 	// KindStatus asks a node for its status, at the base port. Header.View is a nonce, which the
 	// replies echo. Package shard/status defines the bodies.
 	KindStatus Kind = 75
-	// KindPropose carries a KindSubmit or KindPrepare to all replicas of a group. The body is a
+	// KindPropose carries a KindSubmit or KindPrepare to all replicas of a shard. The body is a
 	// [Proposal].
 	KindPropose Kind = 76
 	// KindWatch asks for the changes after a stamp. It is no command.
@@ -238,8 +238,8 @@ func (k Kind) Known() bool { return kindNames[k] != "" }
 // FromReplica reports whether only replicas may send this kind.
 func (k Kind) FromReplica() bool { return k < KindTopology }
 
-// AcrossGroups reports whether the kind travels between replicas of different groups.
-func (k Kind) AcrossGroups() bool { return k >= KindInquiry && k < KindSettle }
+// AcrossShards reports whether the kind travels between replicas of different shards.
+func (k Kind) AcrossShards() bool { return k >= KindInquiry && k < KindSettle }
 
 // FromClient reports whether the kind is a request of a client.
 func (k Kind) FromClient() bool {

@@ -2,13 +2,13 @@ package wire
 
 import "slices"
 
-// A group has n = 2f+1 replicas. f of them may fail. A quorum is a majority, f+1 replicas: any two
+// A shard has n = 2f+1 replicas. f of them may fail. A quorum is a majority, f+1 replicas: any two
 // majorities have a member in common.
 
-// Majority returns f+1, the size of a quorum in a group of n replicas.
+// Majority returns f+1, the size of a quorum in a shard of n replicas.
 func Majority(n int) int { return n/2 + 1 }
 
-// MaxFailures returns f, the number of replicas that may fail in a group of n. It is also the
+// MaxFailures returns f, the number of replicas that may fail in a shard of n. It is also the
 // number of followers that complete the leader's quorum.
 func MaxFailures(n int) int { return Majority(n) - 1 }
 

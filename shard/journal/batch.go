@@ -13,7 +13,7 @@ import (
 type Owner struct {
 	Cluster  wire.ClusterID
 	Founding uint64
-	Group    wire.GroupID
+	Shard    wire.ShardID
 	// Replica is the number of the replica among the members, or [AnyReplica].
 	Replica wire.ReplicaID
 }

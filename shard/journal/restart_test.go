@@ -390,7 +390,7 @@ func TestAJournalOutlastsTheNumberOfItsReplica(t *testing.T) {
 		t.Errorf("the backup ends at op %d: %v", state.Op, err)
 	}
 	h.Abandon()
-	h.cfg.Owner.Group++
+	h.cfg.Owner.Shard++
 	if _, _, err := h.open(); !errors.Is(err, ErrForeign) {
 		t.Errorf("the journal of another shard: %v", err)
 	}

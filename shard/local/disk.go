@@ -20,7 +20,7 @@ func founderDisk(top *topology.Topology, name string, founding uint64) *disk {
 	d := &disk{}
 	for _, s := range top.ReplicasOn(name) {
 		_ = d.promise(s).Save(paxos.Promise{ // memory takes it
-			Cluster: wire.ClusterID(top.Cluster), Group: wire.GroupID(s.Group), Replica: wire.ReplicaID(s.Replica), Founding: founding,
+			Cluster: wire.ClusterID(top.Cluster), Group: wire.ShardID(s.Group), Replica: wire.ReplicaID(s.Replica), Founding: founding,
 		})
 	}
 	return d

@@ -40,7 +40,7 @@ type Config struct {
 	Clock func(node int) replica.Clock
 	// Loses and Cuts, if set, are passed to [server.Config] for all nodes.
 	Loses func(wire.Kind) bool
-	Cuts  func(wire.GroupID, wire.Addr) bool
+	Cuts  func(wire.ShardID, wire.Addr) bool
 	// Durability says what the data survives. With Async and Sync it is in a temporary directory
 	// until the cluster stops.
 	Durability server.Durability
@@ -317,7 +317,7 @@ func (c *Cluster) Views(ctx context.Context) (sum uint64) {
 	return sum
 }
 
-// Recovered reports whether a node runs and takes part in all its groups.
+// Recovered reports whether a node runs and takes part in all its shards.
 func (c *Cluster) Recovered(ctx context.Context, i int) bool {
 	n := c.nodes[i]
 	return n != nil && !slices.ContainsFunc(n.Status(ctx), func(s server.ReplicaState) bool { return !s.Normal() })

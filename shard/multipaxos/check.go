@@ -21,8 +21,8 @@ func (e *Engine) CheckDone(now wire.Time) error {
 	if !e.lastReady.steady {
 		return nil
 	}
-	if own, group := e.state.Applied().Generation(), e.core.Membership().Epoch.Generation(); own != group {
-		return fmt.Errorf("the state is of generation %d, and the log of generation %d", own, group)
+	if own, shard := e.state.Applied().Generation(), e.core.Membership().Epoch.Generation(); own != shard {
+		return fmt.Errorf("the state is of generation %d, and the log of generation %d", own, shard)
 	}
 	if r := e.core.Ready(); !r.Empty() {
 		return fmt.Errorf("the core has duties without an event: %+v", r)

@@ -195,7 +195,7 @@ func (c *cluster) step() {
 func (n *node) state() paxos.State { return n.engine.Core().State() }
 
 func (n *node) boot() {
-	p := paxos.Promise{Cluster: theCluster, Group: theGroup}
+	p := paxos.Promise{Cluster: theCluster, Group: theShard}
 	if n.promise != nil {
 		p = *n.promise
 	}
@@ -208,7 +208,7 @@ func (n *node) start(saved *paxos.SavedState, state *multipaxos.Saved) {
 	c, limits := n.c, paxos.DefaultLimits()
 	limits.KeepEntries = 64
 	cfg := paxos.Config{
-		Cluster: theCluster, Group: theGroup, Name: n.name, Past: c.past, Directory: new(c.directory), Timing: c.timing, Limits: limits,
+		Cluster: theCluster, Group: theShard, Name: n.name, Past: c.past, Directory: new(c.directory), Timing: c.timing, Limits: limits,
 		Journal: c.durability != inMemory, AwaitSync: c.durability == synced, Saved: saved,
 		Levels: paxos.Levels{Known: feature.Newest, Allowed: feature.Newest}, Rand: rand.New(rand.NewSource(c.rand.Int63())),
 	}

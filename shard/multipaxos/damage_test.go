@@ -21,7 +21,7 @@ func TestDamagedSnapshotsAreReported(t *testing.T) {
 func unreportedDamage(t *testing.T) string {
 	limits := paxos.DefaultLimits()
 	limits.KeepBytes = 1 << 10
-	g := newGroupWithin(t, bothKeys, limits)
+	g := newShardWithin(t, bothKeys, limits)
 	w := newWriter(g)
 	for range 10 {
 		w.write(10, 1, 100)

@@ -148,7 +148,7 @@ var dropStories = map[string]func(*testing.T){
 	"learner-ends-snapshot": func(t *testing.T) {
 		c, _ := dropping(t, synced)
 		n, fetch := c.node("c"), wire.Frame{Body: wire.AppendValue(nil, &paxos.Fetch{Purpose: paxos.Learn, At: 1})}
-		fetch.Header = wire.Header{Kind: wire.KindFetch, Sender: paxos.Guest, Cluster: theCluster, Group: theGroup, Incarnation: 1}
+		fetch.Header = wire.Header{Kind: wire.KindFetch, Sender: paxos.Guest, Cluster: theCluster, Shard: theShard, Incarnation: 1}
 		c.await("c has its snapshot", func() bool {
 			n.inbox = append(n.inbox, letter{"d", fetch})
 			return !n.dropped()

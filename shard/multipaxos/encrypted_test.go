@@ -56,11 +56,11 @@ func proposalBy(client *seal.Keys, named wire.CredentialID, session wire.Op, seq
 }
 
 // onWire returns a frame as its sender encodes it.
-func (g *group) onWire(sender *seal.Keys, f wire.Frame) []byte {
+func (g *shard) onWire(sender *seal.Keys, f wire.Frame) []byte {
 	return g.onWireFrom(clientAddr, sender, f)
 }
 
-func (g *group) onWireFrom(from wire.Addr, sender *seal.Keys, f wire.Frame) []byte {
+func (g *shard) onWireFrom(from wire.Addr, sender *seal.Keys, f wire.Frame) []byte {
 	proofs := wire.NewAddressProofs(proofKey)
 	f.Chosen = proofs.For(from, g.instant().Wall)
 	s, err := seal.NewCipher(sender, nil).Sender(&f)
@@ -101,9 +101,9 @@ func (o *recordingOffload) Drain(take func(wire.Frame)) {
 	o.stored = nil
 }
 
-// encryptedGroup returns a group that serves at the newest level, and one of its followers.
-func encryptedGroup(t *testing.T, file wire.Keys, mode wire.Encryption) (*group, *member) {
-	g := newGroup(t, file)
+// encryptedShard returns a shard that serves at the newest level, and one of its followers.
+func encryptedShard(t *testing.T, file wire.Keys, mode wire.Encryption) (*shard, *member) {
+	g := newShard(t, file)
 	g.secrets, g.early = nodeKeys(file, mode), true
 	for r := range g.members {
 		g.members[r] = g.boot(wire.ReplicaID(r), &replica.MemoryDisk{}, replica.UserSpace{})
@@ -113,7 +113,7 @@ func encryptedGroup(t *testing.T, file wire.Keys, mode wire.Encryption) (*group,
 }
 
 // exchange sends requests of a client to some members at once, and returns the answers by kind.
-func (g *group) exchange(client *seal.Keys, to []*member, requests ...wire.Frame) map[wire.Kind][]wire.Frame {
+func (g *shard) exchange(client *seal.Keys, to []*member, requests ...wire.Frame) map[wire.Kind][]wire.Frame {
 	g.answers = nil
 	for _, m := range to {
 		for _, f := range requests {
@@ -153,7 +153,7 @@ func recordsWrongForm(t *testing.T) string {
 		{"a credential in clear", wire.EncryptionOff, nil, billing, 0},
 		{"the own master", wire.EncryptionOff, logIn(newKeys, billing), billing, 0},
 	} {
-		g, follower := encryptedGroup(t, changingKeys, c.mode)
+		g, follower := encryptedShard(t, changingKeys, c.mode)
 		p := proposalBy(c.client, c.named, unopened, 1, "k")
 		answers := g.exchange(c.client, []*member{follower}, g.client(wire.KindPropose, p.Append(nil)))
 		if seen := follower.engine.Traffic(); len(answers[wire.KindNoted]) != c.noted || seen.Recorded+seen.NotRecorded != 1 {
@@ -184,7 +184,7 @@ func confirmsGuess(*testing.T) string {
 func TestProposalsOfTheOffloadAreDecrypted(t *testing.T) { holds(t, takesStoredWrong) }
 
 func takesStoredWrong(t *testing.T) string {
-	g, follower := encryptedGroup(t, bothKeys, wire.EncryptionOn)
+	g, follower := encryptedShard(t, bothKeys, wire.EncryptionOn)
 	kernel, client := &recordingOffload{}, logIn(bothKeys, billing)
 	follower.replica.AttachOffload(func(replica.Config) replica.Offload { return kernel })
 	follower.replica.SetOffloads(replica.OffloadAck)
@@ -207,7 +207,7 @@ func takesStoredWrong(t *testing.T) string {
 func TestStoredFramesAfterACrash(t *testing.T) { holds(t, addsStoredWrong) }
 
 func addsStoredWrong(t *testing.T) string {
-	g, client := newGroup(t, bothKeys), logIn(bothKeys, billing)
+	g, client := newShard(t, bothKeys), logIn(bothKeys, billing)
 	p, inClear, borrowed := proposalBy(client, billing, unopened, 1, "k"), proposalBy(nil, 0, unopened, 1, "k"), proposalBy(client, 0, unopened, 1, "k")
 	propose := func(by *seal.Keys, p wire.Proposal) []byte {
 		return g.onWire(by, g.client(wire.KindPropose, p.Append(nil)))
@@ -256,7 +256,7 @@ func addsStoredWrong(t *testing.T) string {
 func TestEarlyDecisionsOfAUser(t *testing.T) { holds(t, decidesUserWrong) }
 
 func decidesUserWrong(t *testing.T) string {
-	g, _ := encryptedGroup(t, bothKeys, wire.EncryptionOn)
+	g, _ := encryptedShard(t, bothKeys, wire.EncryptionOn)
 	admin, client, leader := logIn(bothKeys, 0), logIn(bothKeys, billing), []*member{g.leader()}
 	grant := func(version uint64, prefix string) wire.Frame {
 		r := rights.Record{ID: billing, Name: "billing", Version: version, Rights: rights.Rights{Write: []string{prefix}}}

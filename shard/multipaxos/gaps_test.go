@@ -52,7 +52,7 @@ func (w *writer) leaveGaps() {
 }
 
 func gapsUnderACheckpoint(t *testing.T) {
-	g := newGroupWithin(strict{t}, bothKeys, paxos.DefaultLimits())
+	g := newShardWithin(strict{t}, bothKeys, paxos.DefaultLimits())
 	w, e := newWriter(g), g.leader().engine
 	checkpoint := e.Snapshot()
 	_, cursor, _, _ := checkpoint.Piece(nil, 1)
@@ -74,7 +74,7 @@ func gapsUnderACheckpoint(t *testing.T) {
 }
 
 func gapsInAReplay(t *testing.T) {
-	g := newGroupWithin(strict{t}, bothKeys, paxos.DefaultLimits())
+	g := newShardWithin(strict{t}, bothKeys, paxos.DefaultLimits())
 	saved := multipaxos.NewSaved(participant.Config{Map: topology.NewMap(1)}, feature.Newest)
 	g.tap = func(_ *member, d transport.Datagram) {
 		transport.Each(d.Data, g.keys, func(f wire.Frame) {

@@ -21,7 +21,7 @@ import (
 
 const (
 	theCluster wire.ClusterID = 7
-	theGroup   wire.GroupID   = 0
+	theShard   wire.ShardID   = 0
 	members                   = 3
 	turn                      = 2 * wire.Millisecond
 )
@@ -39,12 +39,12 @@ func addrOf(r int) wire.Addr {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(1 + r)}), 7001)
 }
 
-// group is three replicas in one goroutine, with a network that loses nothing and a clock that the
+// shard is three replicas in one goroutine, with a network that loses nothing and a clock that the
 // test sets.
 //
 //	10.0.0.1:7001   10.0.0.2:7001   10.0.0.3:7001      10.0.0.100:5000
 //	replica 0       replica 1       replica 2          the client, or another sender
-type group struct {
+type shard struct {
 	tb      testing.TB
 	keys    wire.Keys
 	now     wire.Time
@@ -73,7 +73,7 @@ type lagging struct {
 }
 
 type member struct {
-	g       *group
+	g       *shard
 	addr    wire.Addr
 	replica *replica.Replica
 	engine  *multipaxos.Engine
@@ -82,12 +82,12 @@ type member struct {
 	calls   calls
 }
 
-func newGroup(tb testing.TB, keys wire.Keys) *group {
-	return newGroupWithin(tb, keys, paxos.DefaultLimits())
+func newShard(tb testing.TB, keys wire.Keys) *shard {
+	return newShardWithin(tb, keys, paxos.DefaultLimits())
 }
 
-func newGroupWithin(tb testing.TB, keys wire.Keys, limits paxos.Limits) *group {
-	g := &group{tb: tb, keys: keys, now: 1, limits: limits}
+func newShardWithin(tb testing.TB, keys wire.Keys, limits paxos.Limits) *shard {
+	g := &shard{tb: tb, keys: keys, now: 1, limits: limits}
 	for r := range g.levels {
 		g.levels[r] = paxos.Levels{Known: feature.Newest, Allowed: feature.Newest}
 	}
@@ -98,7 +98,7 @@ func newGroupWithin(tb testing.TB, keys wire.Keys, limits paxos.Limits) *group {
 }
 
 // boot starts a replica from its disk.
-func (g *group) boot(self wire.ReplicaID, disk replica.Disk, offload replica.Offload) *member {
+func (g *shard) boot(self wire.ReplicaID, disk replica.Disk, offload replica.Offload) *member {
 	g.tb.Helper()
 	peers := make([]wire.Addr, members)
 	for r := range peers {
@@ -110,7 +110,7 @@ func (g *group) boot(self wire.ReplicaID, disk replica.Disk, offload replica.Off
 		m.engine, err = g.newEngine(self, promise)
 		return counted{m.engine, &m.calls}, err
 	}
-	promise, err := replica.Boot(disk, paxos.Promise{Cluster: theCluster, Group: theGroup, Replica: self})
+	promise, err := replica.Boot(disk, paxos.Promise{Cluster: theCluster, Group: theShard, Replica: self})
 	if err != nil {
 		g.tb.Fatal(err)
 	}
@@ -119,15 +119,15 @@ func (g *group) boot(self wire.ReplicaID, disk replica.Disk, offload replica.Off
 		g.tb.Fatal(err)
 	}
 	m.replica = replica.New(replica.Config{
-		Cluster: theCluster, Group: theGroup, Self: self, Peers: peers, Keys: g.keys, ProofKey: proofKey, DatagramBytes: 1400, NewEngine: newEngine,
+		Cluster: theCluster, Shard: theShard, Self: self, Peers: peers, Keys: g.keys, ProofKey: proofKey, DatagramBytes: 1400, NewEngine: newEngine,
 		Secrets: g.secrets, Journal: g.journals[self], AwaitSync: g.journals[self] != nil,
 	}, engine, disk, offload)
 	return m
 }
 
-func (g *group) newEngine(self wire.ReplicaID, promise paxos.Promise) (*multipaxos.Engine, error) {
+func (g *shard) newEngine(self wire.ReplicaID, promise paxos.Promise) (*multipaxos.Engine, error) {
 	core, err := paxos.New(paxos.Config{
-		Cluster: theCluster, Group: theGroup, Self: self, Replicas: members,
+		Cluster: theCluster, Group: theShard, Self: self, Replicas: members,
 		Journal: g.journals[self] != nil, AwaitSync: g.journals[self] != nil, HoldsReplies: true,
 		Timing: paxos.DefaultTiming(), Limits: g.limits, Levels: g.levels[self], Rand: rand.New(rand.NewSource(int64(self))),
 	}, promise, g.now)
@@ -158,14 +158,14 @@ func (m *member) Send(batch []transport.Datagram) error {
 	return nil
 }
 
-func (g *group) instant() replica.Instant {
+func (g *shard) instant() replica.Instant {
 	return replica.Instant{Now: g.now, Wall: 1_700_000_000_000_000_000 + int64(g.now)}
 }
 
-func (g *group) indexOf(m *member) int { return max(slices.Index(g.members[:], m), 0) }
+func (g *shard) indexOf(m *member) int { return max(slices.Index(g.members[:], m), 0) }
 
 // step gives one member a turn with some datagrams.
-func (g *group) step(m *member, in ...transport.Datagram) {
+func (g *shard) step(m *member, in ...transport.Datagram) {
 	g.tb.Helper()
 	t := g.instant()
 	t.Wall += int64(g.skew[g.indexOf(m)])
@@ -175,7 +175,7 @@ func (g *group) step(m *member, in ...transport.Datagram) {
 }
 
 // run lets time pass.
-func (g *group) run(d wire.Duration) {
+func (g *shard) run(d wire.Duration) {
 	g.tb.Helper()
 	for end := g.now.Add(d); g.now < end; g.now = g.now.Add(turn) {
 		g.underWay = slices.DeleteFunc(g.underWay, func(d lagging) bool {
@@ -193,7 +193,7 @@ func (g *group) run(d wire.Duration) {
 }
 
 // leader waits for a replica that serves.
-func (g *group) leader() *member {
+func (g *shard) leader() *member {
 	g.tb.Helper()
 	for range 1000 {
 		for _, m := range g.members {
@@ -208,7 +208,7 @@ func (g *group) leader() *member {
 }
 
 // ask sends a request to the leader and waits for the answer.
-func (g *group) ask(kind wire.Kind, body []byte) wire.Frame {
+func (g *shard) ask(kind wire.Kind, body []byte) wire.Frame {
 	g.tb.Helper()
 	g.answers = nil
 	g.step(g.leader(), g.datagram(clientAddr, g.client(kind, body), g.keys.Client))
@@ -224,12 +224,12 @@ func (g *group) ask(kind wire.Kind, body []byte) wire.Frame {
 	return wire.Frame{}
 }
 
-func (g *group) client(kind wire.Kind, body []byte) wire.Frame {
-	return wire.Frame{Header: wire.Header{Kind: kind, Cluster: theCluster, Group: theGroup, Sender: wire.ClientSender}, Body: body}
+func (g *shard) client(kind wire.Kind, body []byte) wire.Frame {
+	return wire.Frame{Header: wire.Header{Kind: kind, Cluster: theCluster, Shard: theShard, Sender: wire.ClientSender}, Body: body}
 }
 
 // datagram returns a signed frame from an address, with a proof of the address if it is a client's.
-func (g *group) datagram(from wire.Addr, f wire.Frame, key wire.Key) transport.Datagram {
+func (g *shard) datagram(from wire.Addr, f wire.Frame, key wire.Key) transport.Datagram {
 	if f.Kind.FromClient() {
 		proofs := wire.NewAddressProofs(proofKey)
 		f.Chosen = proofs.For(from, g.instant().Wall+int64(g.proofSkew))
@@ -243,7 +243,7 @@ func (g *group) datagram(from wire.Addr, f wire.Frame, key wire.Key) transport.D
 }
 
 // put opens a session and writes one key, and waits until all members have applied it.
-func (g *group) put(client txn.ClientID, key, value string) {
+func (g *shard) put(client txn.ClientID, key, value string) {
 	g.tb.Helper()
 	var s txn.SessionReply
 	answer := g.ask(wire.KindOpenSession, txn.OpenSessionBody.Append(nil, &txn.OpenSession{Client: client, First: 1}))
@@ -258,7 +258,7 @@ func (g *group) put(client txn.ClientID, key, value string) {
 	g.run(50 * wire.Millisecond)
 }
 
-func (g *group) submit(client txn.ClientID, session wire.Op, key, value string) []byte {
+func (g *shard) submit(client txn.ClientID, session wire.Op, key, value string) []byte {
 	return txn.SubmitBody.Append(nil, &txn.Submit{ID: txn.ID{Client: client, Seq: 1}, Session: session, Work: txn.Work{
 		Writes: []txn.Write{{Key: []byte(key), Value: []byte(value)}},
 	}})
@@ -278,5 +278,5 @@ func (m *member) rejected() (n uint64) {
 	for _, bad := range c.BadFrames {
 		n += bad
 	}
-	return n + c.NotForServers + c.WrongCluster + c.WrongGroup + c.WrongSource
+	return n + c.NotForServers + c.WrongCluster + c.WrongShard + c.WrongSource
 }

@@ -23,7 +23,7 @@ type liar struct {
 	kinds  []wire.Kind
 }
 
-// newLiar records the bodies of a group's frames.
+// newLiar records the bodies of a shard's frames.
 func newLiar(tb testing.TB) *liar {
 	l := &liar{bodies: map[wire.Kind][][]byte{}}
 	for k := range 256 {
@@ -31,7 +31,7 @@ func newLiar(tb testing.TB) *liar {
 			l.kinds = append(l.kinds, wire.Kind(k))
 		}
 	}
-	g := newGroup(tb, wire.Keys{})
+	g := newShard(tb, wire.Keys{})
 	g.tap = func(_ *member, d transport.Datagram) {
 		transport.Each(d.Data, g.keys, func(f wire.Frame) {
 			l.bodies[f.Kind] = append(l.bodies[f.Kind], slices.Clone(f.Body))
@@ -142,7 +142,7 @@ func (l *liar) body(k wire.Kind) []byte {
 func (l *liar) frame(to *member) (from wire.Addr, f wire.Frame) {
 	s := to.engine.State()
 	f.Kind = l.kinds[l.n(len(l.kinds))]
-	f.Cluster, f.Group, f.Sender, from = theCluster, theGroup, wire.ClientSender, clientAddr
+	f.Cluster, f.Shard, f.Sender, from = theCluster, theShard, wire.ClientSender, clientAddr
 	f.View, f.Op, f.Chosen = wire.View(l.number(uint64(s.Promised))), wire.Op(l.number(uint64(s.Last))), wire.Op(l.number(uint64(s.Chosen)))
 	if f.Kind < wire.KindTopology {
 		f.Sender = wire.ReplicaID(l.n(members))
@@ -153,10 +153,10 @@ func (l *liar) frame(to *member) (from wire.Addr, f wire.Frame) {
 	return from, f
 }
 
-// lies sends false frames to a group without keys. The group may stop to serve, because it accepts
+// lies sends false frames to a shard without keys. The shard may stop to serve, because it accepts
 // them, but it must not panic.
 func lies(tb testing.TB, l *liar) {
-	g := newGroup(tb, wire.Keys{})
+	g := newShard(tb, wire.Keys{})
 	g.put(1, "k", "v")
 	var last wire.Frame
 	defer func() {
@@ -182,7 +182,7 @@ func lies(tb testing.TB, l *liar) {
 	g.run(500 * wire.Millisecond)
 }
 
-// A group without keys accepts false frames, and does not panic.
+// A shard without keys accepts false frames, and does not panic.
 func TestLiesBreakNoReplica(t *testing.T) {
 	l := newLiar(t)
 	for seed := range 40 {
@@ -232,7 +232,7 @@ func FuzzStep(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		b = b[:min(len(b), 1500)] // what a datagram holds; a longer lie is only a slower one
 		strangers(t, b, l.on(b))
-		open := newGroup(t, wire.Keys{})
+		open := newShard(t, wire.Keys{})
 		open.put(1, "k", "v")
 		for r, m := range open.members {
 			open.step(m, transport.Datagram{Addr: addrOf((r + 1) % members), Data: slices.Clone(b)})
@@ -244,7 +244,7 @@ func FuzzStep(f *testing.F) {
 
 // strangers sends frames with a wrong key to a member that has keys.
 func strangers(t *testing.T, b []byte, l *liar) {
-	g := newGroup(t, bothKeys)
+	g := newShard(t, bothKeys)
 	g.put(1, "k", "v")
 	at := g.members[0]
 	before := at.picture()
@@ -266,7 +266,7 @@ func strangers(t *testing.T, b []byte, l *liar) {
 
 // sealedWrongly signs a frame with the wrong one of the two keys, such as a replica's frame with
 // the client key.
-func (g *group) sealedWrongly(from wire.Addr, f wire.Frame) transport.Datagram {
+func (g *shard) sealedWrongly(from wire.Addr, f wire.Frame) transport.Datagram {
 	if f.Kind.FromReplica() {
 		return g.datagram(from, f, bothKeys.Client)
 	}
@@ -281,7 +281,7 @@ func TestAnEntryThatCannotBeDecodedIsReported(t *testing.T) {
 }
 
 func applyGarbage(t *testing.T) string {
-	g := newGroup(t, wire.Keys{})
+	g := newShard(t, wire.Keys{})
 	g.put(1, "k", "v")
 	leader, follower := g.members[0], g.members[1]
 	s := leader.engine.State()

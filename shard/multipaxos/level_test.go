@@ -24,13 +24,13 @@ import (
 const newer = feature.Newest + 1
 
 // restart starts a member again with a version of the program that knows a level.
-func (g *group) restart(r wire.ReplicaID, known wire.Level) {
+func (g *shard) restart(r wire.ReplicaID, known wire.Level) {
 	g.levels[r] = paxos.Levels{Known: known, Allowed: known}
 	g.members[r] = g.boot(r, g.members[r].disk, replica.UserSpace{})
 }
 
 // atLevel fails unless all members have applied the same log, and are at a level.
-func (g *group) atLevel(want wire.Level, when string) {
+func (g *shard) atLevel(want wire.Level, when string) {
 	g.tb.Helper()
 	g.run(300 * wire.Millisecond)
 	g.settled()
@@ -41,9 +41,9 @@ func (g *group) atLevel(want wire.Level, when string) {
 	}
 }
 
-// staysOut fails unless a member reports that it does not know the level of its group, and takes no
+// staysOut fails unless a member reports that it does not know the level of its shard, and takes no
 // part in it.
-func (g *group) staysOut(r wire.ReplicaID) {
+func (g *shard) staysOut(r wire.ReplicaID) {
 	g.tb.Helper()
 	m := g.members[r]
 	for range 500 {
@@ -62,7 +62,7 @@ func (g *group) staysOut(r wire.ReplicaID) {
 }
 
 // session opens a session and returns the level that the client gets.
-func (g *group) session(client txn.ClientID) wire.Level {
+func (g *shard) session(client txn.ClientID) wire.Level {
 	g.tb.Helper()
 	var s txn.SessionReply
 	answer := g.ask(wire.KindOpenSession, txn.OpenSessionBody.Append(nil, &txn.OpenSession{Client: client, First: 1}))
@@ -72,10 +72,10 @@ func (g *group) session(client txn.ClientID) wire.Level {
 	return s.Level
 }
 
-// A group takes a new level when its last member knows it and allows it. Until then members can go
-// back to the old version. Afterwards the old version stays out, and the group serves without it.
+// A shard takes a new level when its last member knows it and allows it. Until then members can go
+// back to the old version. Afterwards the old version stays out, and the shard serves without it.
 func TestALevelRisesWhenAllMembersKnowIt(t *testing.T) {
-	g := newGroup(t, bothKeys)
+	g := newShard(t, bothKeys)
 	g.put(1, "a", "1")
 	g.atLevel(feature.Newest, "all are old")
 	g.restart(0, newer)
@@ -108,7 +108,7 @@ func TestALevelRisesWhenAllMembersKnowIt(t *testing.T) {
 
 // No level is written while a member is away, because it may come back with the old version.
 func TestNoLevelRisesWhileAMemberIsAway(t *testing.T) {
-	g := newGroup(t, bothKeys)
+	g := newShard(t, bothKeys)
 	for r := range wire.ReplicaID(members) {
 		g.levels[r] = paxos.Levels{Known: newer, Allowed: feature.Newest}
 		g.members[r] = g.boot(r, &replica.MemoryDisk{}, replica.UserSpace{})
@@ -138,7 +138,7 @@ func TestNoLevelRisesWhileAMemberIsAway(t *testing.T) {
 
 // raise lets the leader write the new level although old members take part. That can happen if a
 // member goes back to the old version just when the entry is written.
-func (g *group) raise() {
+func (g *shard) raise() {
 	g.tb.Helper()
 	l := g.leader()
 	if err := l.engine.Core().Propose(g.now, participant.Encode(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: newer}))); err != nil {
@@ -150,7 +150,7 @@ func (g *group) raise() {
 // behind, gives up its state and stays out.
 func TestAMemberLeavesAtAnUnknownLevel(t *testing.T) {
 	for _, lags := range []bool{false, true} {
-		g := newGroup(t, bothKeys)
+		g := newShard(t, bothKeys)
 		g.restart(0, newer)
 		g.settled()
 		g.restart(1, newer)
@@ -187,7 +187,7 @@ func TestMembersOfBothVersionsAgree(t *testing.T) {
 	rose, outs := 0, 0
 	for seed := range int64(30) {
 		rng := rand.New(rand.NewSource(seed))
-		g := newGroup(t, bothKeys)
+		g := newShard(t, bothKeys)
 		hashes := map[wire.Op]uint64{}
 		g.tap = func(*member, transport.Datagram) {
 			for r, m := range g.members {
@@ -220,7 +220,7 @@ func TestMembersOfBothVersionsAgree(t *testing.T) {
 }
 
 // outside waits until each member takes part or stays out. It returns one that stays out, or -1.
-func (g *group) outside() int {
+func (g *shard) outside() int {
 	g.tb.Helper()
 	for range 1000 {
 		settled, out := true, -1

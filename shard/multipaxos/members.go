@@ -9,7 +9,7 @@ import (
 	"github.com/anodekv/anode/txn/tapir"
 )
 
-// SetDirectory passes on what the node knows about the group, see [paxos.Core.SetDirectory].
+// SetDirectory passes on what the node knows about the shard, see [paxos.Core.SetDirectory].
 func (e *Engine) SetDirectory(p paxos.Past, d paxos.Directory) { e.core.SetDirectory(p, d) }
 
 // Membership returns the configuration to which the replica belongs.

@@ -11,7 +11,7 @@ import (
 // proposalLetter returns a proposal of client 2, which a follower would record.
 func proposalLetter() letter {
 	const later = 1 << 40 // a session that is not known yet
-	p := new(group).proposal(later)
+	p := new(shard).proposal(later)
 	header := wire.Header{Kind: wire.KindPropose, Sender: wire.ClientSender}
 	return letter{frame: wire.Frame{Header: header, Body: p.Append(nil)}}
 }

@@ -13,14 +13,14 @@ import (
 
 const fullKeys = 8000
 
-// fullGroup returns a group whose leader holds its data once, and has no room for more.
-func fullGroup(t *testing.T) (*group, *writer, *member) { return fullGroupWith(t, 0) }
+// fullShard returns a shard whose leader holds its data once, and has no room for more.
+func fullShard(t *testing.T) (*shard, *writer, *member) { return fullShardWith(t, 0) }
 
-// fullGroupWith adds values of 50 kB, which a copy passes before the keys of the writer.
-func fullGroupWith(t *testing.T, values int) (*group, *writer, *member) {
+// fullShardWith adds values of 50 kB, which a copy passes before the keys of the writer.
+func fullShardWith(t *testing.T, values int) (*shard, *writer, *member) {
 	limits := paxos.DefaultLimits()
 	limits.KeepBytes = 64 << 10
-	g := newGroupWithin(strict{t}, bothKeys, limits)
+	g := newShardWithin(strict{t}, bothKeys, limits)
 	w, leader := newWriter(g), g.leader()
 	for i := range values {
 		g.put(txn.ClientID(100+i), fmt.Sprint("first-", i), string(make([]byte, 50_000)))
@@ -42,7 +42,7 @@ func (w *writer) goesOn() bool {
 }
 
 // copying lets a member begin a copy. It gets nothing beyond some bytes, and keeps asking.
-func (g *group) copying(bytes uint64) {
+func (g *shard) copying(bytes uint64) {
 	back := g.boot(2, g.members[2].disk, replica.UserSpace{})
 	g.members[2] = back
 	g.tap = func(to *member, _ transport.Datagram) {
@@ -60,13 +60,13 @@ func (g *group) copying(bytes uint64) {
 
 var budgetStories = map[string]func(*testing.T){
 	"limit-in-real-bytes": func(t *testing.T) {
-		_, _, leader := fullGroup(t)
+		_, _, leader := fullShard(t)
 		limit, _ := leader.engine.Core().MemoryLimit()
 		state := leader.engine.Participant()
 		see(limit == state.Memory() && state.Footprint() < limit*9/10, "a limit travels in the unit of all releases")
 	},
 	"snapshot-without-budget": func(t *testing.T) {
-		g, w, leader := fullGroup(t)
+		g, w, leader := fullShard(t)
 		checkpoint := leader.engine.Snapshot() // to a disk that hangs
 		for n := 0; w.goesOn(); n++ {
 			see(n < 8, "writers wait")
@@ -79,7 +79,7 @@ var budgetStories = map[string]func(*testing.T){
 	},
 	"pause-for-passed-keys": func(t *testing.T) {
 		const keys = 45_000
-		g := newGroupWithin(strict{t}, bothKeys, paxos.DefaultLimits())
+		g := newShardWithin(strict{t}, bothKeys, paxos.DefaultLimits())
 		w, e := newWriter(g), g.leader().engine
 		w.write(keys/1000, 1000, keys)
 		checkpoint := e.Snapshot()
@@ -104,7 +104,7 @@ var budgetStories = map[string]func(*testing.T){
 
 // copyFreesItsPast overwrites what a receiver has got. Then the receiver begins again.
 func copyFreesItsPast(t *testing.T) {
-	g, w, leader := fullGroup(t)
+	g, w, leader := fullShard(t)
 	g.copying(500 << 10)
 	for range 7 {
 		see(w.goesOn(), "no writer waits")
@@ -117,7 +117,7 @@ func copyFreesItsPast(t *testing.T) {
 }
 
 func slowCopyIsGivenUp(t *testing.T) {
-	g, w, leader := fullGroup(t)
+	g, w, leader := fullShard(t)
 	g.copying(0)
 	for n := 0; w.goesOn(); n++ {
 		see(n < 12, "writers wait")
@@ -132,7 +132,7 @@ func slowCopyIsGivenUp(t *testing.T) {
 
 // slowCopyEnds overwrites the keys that a receiver with 0.7 MB/s gets last.
 func slowCopyEnds(t *testing.T) {
-	g, w, leader := fullGroupWith(t, 60)
+	g, w, leader := fullShardWith(t, 60)
 	g.copying(0)
 	back, began, waited := g.members[2], g.now, false
 	g.tap = func(to *member, _ transport.Datagram) {
@@ -154,7 +154,7 @@ func slowCopyEnds(t *testing.T) {
 }
 
 func stuckCopyHasNoCredit(t *testing.T) {
-	g, w, _ := fullGroupWith(t, 60)
+	g, w, _ := fullShardWith(t, 60)
 	g.copying(2 << 20)
 	for n := 0; w.goesOn(); n++ {
 		see(n < 16, "writers wait")

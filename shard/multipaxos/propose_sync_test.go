@@ -14,7 +14,7 @@ import (
 // syncedJournal writes each record to its disk after some time.
 type syncedJournal struct {
 	replica.Journal
-	g       *group
+	g       *shard
 	takes   wire.Duration
 	records []syncedRecord
 }
@@ -49,9 +49,9 @@ func (j *syncedJournal) Durable() (wire.View, wire.Op) {
 	return j.records[saved].view, j.records[saved].op
 }
 
-// syncedGroup returns a group with durability sync, and a proposal for it.
-func syncedGroup(t *testing.T, diskTakes wire.Duration) (*group, transport.Datagram) {
-	g := newGroupWithin(strict{t}, bothKeys, paxos.DefaultLimits())
+// syncedShard returns a shard with durability sync, and a proposal for it.
+func syncedShard(t *testing.T, diskTakes wire.Duration) (*shard, transport.Datagram) {
+	g := newShardWithin(strict{t}, bothKeys, paxos.DefaultLimits())
 	g.early = true
 	for r := range wire.ReplicaID(members) {
 		g.journals[r] = &syncedJournal{g: g, takes: diskTakes, records: make([]syncedRecord, 1)}
@@ -67,7 +67,7 @@ func syncedGroup(t *testing.T, diskTakes wire.Duration) (*group, transport.Datag
 }
 
 // promisesWithin lets time pass, and counts the replies to proposals that have come.
-func (g *group) promisesWithin(d wire.Duration) (n int) {
+func (g *shard) promisesWithin(d wire.Duration) (n int) {
 	g.run(d)
 	for _, datagram := range g.answers {
 		transport.Each(datagram.Data, g.keys, func(f wire.Frame) {
@@ -85,7 +85,7 @@ var syncStories = map[string]func(*testing.T){
 	"noted-before-synced": repliesWaitForDisks,
 	"early-before-synced": repliesWaitForDisks,
 	"held-replies-unbounded": func(t *testing.T) {
-		g, proposal := syncedGroup(t, 10*turn)
+		g, proposal := syncedShard(t, 10*turn)
 		for range 5000 {
 			g.step(g.members[1], proposal)
 		}
@@ -93,7 +93,7 @@ var syncStories = map[string]func(*testing.T){
 		see(n > 0 && n < 5000, fmt.Sprint("some of the replies are held: ", n))
 	},
 	"fast-path-saves-the-disk": func(t *testing.T) {
-		g, _ := syncedGroup(t, 20*turn)
+		g, _ := syncedShard(t, 20*turn)
 		w := newWriter(g)
 		var reply txn.TxnReply
 		see(txn.TxnReplyBody.Decode(g.ask(wire.KindSubmit, g.submit(9, w.session.Session, "k", "v")).Body, &reply) == nil, "a put is answered")
@@ -103,7 +103,7 @@ var syncStories = map[string]func(*testing.T){
 
 // repliesWaitForDisks also repeats the proposal at a follower whose log has it by then.
 func repliesWaitForDisks(t *testing.T) {
-	g, proposal := syncedGroup(t, 10*turn)
+	g, proposal := syncedShard(t, 10*turn)
 	for _, m := range g.members {
 		g.step(m, proposal)
 	}

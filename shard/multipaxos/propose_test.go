@@ -13,7 +13,7 @@ import (
 )
 
 // proposal returns the first transaction of client 2. It writes the key k.
-func (g *group) proposal(session wire.Op) wire.Proposal {
+func (g *shard) proposal(session wire.Op) wire.Proposal {
 	command := participant.Encode(wire.KindSubmit, g.submit(2, session, "k", "w"))
 	p := wire.Proposal{ProposalID: wire.ProposalID{Client: 2, Seq: 1, Hash: xxhash.Sum64(command)}, Command: command}
 	p.Cells, _ = tapir.Cells(txn.ID{Client: 2, Seq: 1}, &txn.Work{Writes: []txn.Write{{Key: []byte("k")}}})
@@ -22,7 +22,7 @@ func (g *group) proposal(session wire.Op) wire.Proposal {
 
 // proposeToAll sends a transaction to all members, and returns whether it is decided early, and how
 // often each kind of answer came.
-func proposeToAll(t *testing.T, g *group) (decided bool, answers map[wire.Kind]int) {
+func proposeToAll(t *testing.T, g *shard) (decided bool, answers map[wire.Kind]int) {
 	t.Helper()
 	g.early = true
 	g.put(1, "k", "v") // raises the feature level, too
@@ -57,7 +57,7 @@ func proposeToAll(t *testing.T, g *group) (decided bool, answers map[wire.Kind]i
 }
 
 func TestProposals(t *testing.T) {
-	decided, answers := proposeToAll(t, newGroup(t, bothKeys))
+	decided, answers := proposeToAll(t, newShard(t, bothKeys))
 	if !decided || answers[wire.KindEarly] != 1 || answers[wire.KindNoted] != 2 || answers[wire.KindTxnReply] != 1 {
 		t.Errorf("decided %v, %v", decided, answers)
 	}
@@ -72,7 +72,7 @@ func TestForwardedProposalsThatHaveEnded(t *testing.T) {
 }
 
 func logsForwarded(t *testing.T) wire.Op {
-	g := newGroup(t, bothKeys)
+	g := newShard(t, bothKeys)
 	g.put(1, "k", "v")
 	leader := g.leader()
 	before := leader.engine.State().Last
@@ -93,7 +93,7 @@ func TestFalseProposalsOfTheOffloadAreDropped(t *testing.T) {
 }
 
 func recordsFalse(t *testing.T) string {
-	g := newGroup(t, bothKeys)
+	g := newShard(t, bothKeys)
 	g.put(1, "k", "v")
 	follower := g.members[(g.leader().replica.Engine().State().Promised+1)%members]
 	const later = 1 << 40 // a session that is not known here yet

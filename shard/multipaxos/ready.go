@@ -141,7 +141,7 @@ func (e *Engine) serve(t replica.Instant, out *replica.Ready) {
 	out.Replies = append(e.replies, e.noted...)
 	e.replies, e.noted = out.Replies, e.noted[:0]
 	for _, m := range p.Ask {
-		out.CrossShard = append(out.CrossShard, replica.CrossShardMessage{Group: m.To.Group, Replica: m.To.Replica, Kind: m.Kind, Body: m.Body})
+		out.CrossShard = append(out.CrossShard, replica.CrossShardMessage{Shard: m.To.Shard, Replica: m.To.Replica, Kind: m.Kind, Body: m.Body})
 	}
 }
 
@@ -167,7 +167,7 @@ func (e *Engine) apply(entry paxos.Entry) {
 // lossReport is one more than the last lost generation that was reported, or 0.
 type lossReport int
 
-// isNews reports whether a role is the first one of its generation that says that the group is
+// isNews reports whether a role is the first one of its generation that says that the shard is
 // lost. role may be nil.
 func (l *lossReport) isNews(role *paxos.Role) bool {
 	if role == nil || !role.Lost {

@@ -27,7 +27,7 @@ func (c counted) Ready(t replica.Instant) replica.Ready {
 }
 
 // callsFor lets the leader answer one request between two ticks, and counts its calls.
-func (g *group) callsFor(kind wire.Kind, body []byte) calls {
+func (g *shard) callsFor(kind wire.Kind, body []byte) calls {
 	leader := g.leader()
 	deliver := func() {
 		for _, m := range g.members {
@@ -55,7 +55,7 @@ func (g *group) callsFor(kind wire.Kind, body []byte) calls {
 
 // wrongCalls is the proxy for the statements that a leader executes for a lone caller.
 func wrongCalls(t *testing.T) string {
-	g := newGroup(t, bothKeys)
+	g := newShard(t, bothKeys)
 	g.put(1, "k", "v")
 	var s txn.SessionReply
 	opened := g.ask(wire.KindOpenSession, txn.OpenSessionBody.Append(nil, &txn.OpenSession{Client: 2, First: 1}))

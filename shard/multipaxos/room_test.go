@@ -21,7 +21,7 @@ func wrongLogRoom(t *testing.T) string {
 		free  int64
 	}{{1, 100 << 10}, {1, 1 << 30}, {2, 100 << 10}} {
 		free := c.free
-		g := newGroupWithin(t, bothKeys, limits)
+		g := newShardWithin(t, bothKeys, limits)
 		w, leader, names := newWriter(g), g.leader(), []string{"a", "b", "c"}
 		w.write(100, 20, keys)
 		g.settled()
@@ -65,7 +65,7 @@ func TestSlowALargeStateIsNotCopiedAfterAnAbsence(t *testing.T) {
 	const keys = 200_000
 	limits := paxos.DefaultLimits()
 	limits.KeepBytes = 256 << 10
-	g := newGroupWithin(t, bothKeys, limits)
+	g := newShardWithin(t, bothKeys, limits)
 	w, leader := newWriter(g), g.leader()
 	for range keys / 2000 {
 		w.write(100, 20, keys)

@@ -13,12 +13,12 @@ import (
 
 // writer is a client that overwrites keys.
 type writer struct {
-	g       *group
+	g       *shard
 	session txn.SessionReply
 	seq     uint64
 }
 
-func newWriter(g *group) *writer {
+func newWriter(g *shard) *writer {
 	w := &writer{g: g, seq: 1}
 	answer := g.ask(wire.KindOpenSession, txn.OpenSessionBody.Append(nil, &txn.OpenSession{Client: 9, First: 1}))
 	if err := txn.SessionReplyBody.Decode(answer.Body, &w.session); err != nil {
@@ -49,7 +49,7 @@ func (w *writer) transactions(n, each, keys int) []transport.Datagram {
 }
 
 // settled waits until all members have applied the same op, and compares their state.
-func (g *group) settled() {
+func (g *shard) settled() {
 	g.tb.Helper()
 	for range 1000 {
 		g.run(turn)
@@ -71,7 +71,7 @@ func (g *group) settled() {
 // that restarts copies a snapshot, because no member has the whole log any more.
 func TestLogsStayBounded(t *testing.T) {
 	const keys, overwrites, burst = 1000, 100_000, 250
-	g := newGroup(t, bothKeys)
+	g := newShard(t, bothKeys)
 	w := newWriter(g)
 	limits := paxos.DefaultLimits()
 	slack := limits.BatchBytes + 128
@@ -100,11 +100,11 @@ func TestLogsStayBounded(t *testing.T) {
 	}
 }
 
-// The group serves while it sends a snapshot. In each turn its source sends a limited number of
+// The shard serves while it sends a snapshot. In each turn its source sends a limited number of
 // bytes. The receiver asks for the next burst before it loads the last one.
-func TestGroupServesWhileStateIsSent(t *testing.T) {
+func TestShardServesWhileStateIsSent(t *testing.T) {
 	const keys = 40_000
-	g := newGroup(t, bothKeys)
+	g := newShard(t, bothKeys)
 	w := newWriter(g)
 	for range keys / 4000 {
 		w.write(200, 20, keys)

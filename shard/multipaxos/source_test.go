@@ -14,13 +14,13 @@ import (
 // copyStories are named after the mutants that they catch.
 var copyStories = map[string]func(*testing.T){
 	"burst-in-one-step": func(t *testing.T) {
-		longest := longestBurst(t, func(*group, *writer) {})
+		longest := longestBurst(t, func(*shard, *writer) {})
 		see(longest <= 64<<10, fmt.Sprint("an iteration makes a short burst: ", longest))
 	},
 	"source-reads-nothing-ahead":  farReceiver,
 	"source-sleeps-between-steps": farReceiver,
 	"writers-outrun-steps": func(t *testing.T) {
-		longest := longestBurst(t, func(g *group, w *writer) {
+		longest := longestBurst(t, func(g *shard, w *writer) {
 			g.step(g.leader(), w.transactions(10, 100, 1000)...)
 		})
 		see(longest > 128<<10, fmt.Sprint("steps grow with the writes: ", longest))
@@ -30,7 +30,7 @@ var copyStories = map[string]func(*testing.T){
 // farReceiver gives the source 20 ms between two requests. It takes only the iterations that it
 // asks for, and each lasts for a fifth of a millisecond.
 func farReceiver(t *testing.T) {
-	longest := longestBurst(t, func(g *group, _ *writer) {
+	longest := longestBurst(t, func(g *shard, _ *writer) {
 		leader := g.leader()
 		for end := g.now.Add(20 * wire.Millisecond); g.now < end; {
 			g.step(leader)
@@ -41,10 +41,10 @@ func farReceiver(t *testing.T) {
 }
 
 // longestBurst copies a state, and runs a function before each round of iterations.
-func longestBurst(t *testing.T, before func(*group, *writer)) (longest int) {
+func longestBurst(t *testing.T, before func(*shard, *writer)) (longest int) {
 	limits := paxos.DefaultLimits()
 	limits.KeepBytes = 64 << 10
-	g := newGroupWithin(strict{t}, bothKeys, limits)
+	g := newShardWithin(strict{t}, bothKeys, limits)
 	w := newWriter(g)
 	for i := range 50 {
 		g.put(txn.ClientID(100+i), fmt.Sprint("long-", i), string(make([]byte, 100_000)))

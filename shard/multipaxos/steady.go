@@ -88,7 +88,7 @@ func applyBatch(s *participant.State, op wire.Op, b *paxos.Batch, decoded []part
 	return s.Apply(op, proposed, b.Commands, decoded)
 }
 
-// ClockAhead returns the shard's clock, and by how much it is ahead of the group's wall clocks. A
+// ClockAhead returns the shard's clock, and by how much it is ahead of the shard's wall clocks. A
 // follower knows too few of them. It returns 0 for the latter unless the last entry agrees.
 func (e *Engine) ClockAhead(now wire.Time) (clock txn.Timestamp, by wire.Duration) {
 	clock, wall := e.state.Clock(), txn.Timestamp(e.core.Wall(now))

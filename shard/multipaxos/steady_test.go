@@ -15,9 +15,9 @@ const (
 	ttl    = 5 * wire.Second
 )
 
-// clocked is a group whose wall clocks a test sets.
+// clocked is a shard whose wall clocks a test sets.
 type clocked struct {
-	*group
+	*shard
 	clients txn.ClientID
 	written map[string]wire.Time
 	askedAt wire.Time // of the last request
@@ -25,7 +25,7 @@ type clocked struct {
 }
 
 func newClocked(tb testing.TB) *clocked {
-	c := &clocked{group: newGroup(tb, bothKeys), written: map[string]wire.Time{}}
+	c := &clocked{shard: newShard(tb, bothKeys), written: map[string]wire.Time{}}
 	c.leader()
 	c.run(wire.Second)
 	return c

@@ -11,8 +11,8 @@ import (
 )
 
 // Three members have the same state after one client has written. This checks the test's own code.
-func TestGroupAgrees(t *testing.T) {
-	g := newGroup(t, bothKeys)
+func TestShardAgrees(t *testing.T) {
+	g := newShard(t, bothKeys)
 	g.put(1, "k", "v")
 	for _, m := range g.members {
 		if m.picture().hash != g.members[0].picture().hash || m.engine.State().Applied == 0 {
@@ -22,7 +22,7 @@ func TestGroupAgrees(t *testing.T) {
 }
 
 // traffic records the datagrams that come to one member while a client writes.
-func traffic(g *group, at *member) (seen []transport.Datagram) {
+func traffic(g *shard, at *member) (seen []transport.Datagram) {
 	g.tap = func(to *member, d transport.Datagram) {
 		if to == at {
 			seen = append(seen, transport.Datagram{Addr: d.Addr, Data: slices.Clone(d.Data)})
@@ -35,7 +35,7 @@ func traffic(g *group, at *member) (seen []transport.Datagram) {
 
 // A datagram with any byte changed, or cut anywhere, is rejected and counted, and changes nothing.
 func TestDamagedDatagramsChangeNothing(t *testing.T) {
-	g := newGroup(t, bothKeys)
+	g := newShard(t, bothKeys)
 	g.put(1, "k", "v")
 	at := g.members[1]
 	seen := traffic(g, at)
@@ -75,7 +75,7 @@ func TestDamagedDatagramsChangeNothing(t *testing.T) {
 
 // Frames before the damaged part of a datagram are accepted. All others are rejected.
 func TestFramesBeforeTheDamageCount(t *testing.T) {
-	g := newGroup(t, bothKeys)
+	g := newShard(t, bothKeys)
 	at := g.leader()
 	d := g.datagram(clientAddr, g.client(wire.KindResolve, nil), bothKeys.Client)
 	d.Data = append(append(d.Data, 0), d.Data...)
@@ -89,7 +89,7 @@ func TestFramesBeforeTheDamageCount(t *testing.T) {
 
 // Duplicated frames change nothing, in any order.
 func TestDuplicatesChangeNothing(t *testing.T) {
-	g := newGroup(t, bothKeys)
+	g := newShard(t, bothKeys)
 	g.put(1, "k", "v")
 	at := g.members[1]
 	seen := traffic(g, at)
@@ -112,7 +112,7 @@ func TestDuplicatesChangeNothing(t *testing.T) {
 
 // An invalid request of a client is refused or ignored, whatever its size.
 func TestOversizedRequestsAreRefused(t *testing.T) {
-	g := newGroup(t, bothKeys)
+	g := newShard(t, bothKeys)
 	g.put(1, "k", "v")
 	at := g.leader()
 	before := at.picture()

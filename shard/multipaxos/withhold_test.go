@@ -26,11 +26,11 @@ func (d *brokenDisk) Save(p paxos.Promise) error {
 	return d.MemoryDisk.Save(p)
 }
 
-// No disk of a group saves a promise any more, and then its leader is silent for a while. No
+// No disk of a shard saves a promise any more, and then its leader is silent for a while. No
 // replica sends a promise that is not on its disk, none ends, and nothing is lost. When the disks
-// work again, the group goes on with all its data.
+// work again, the shard goes on with all its data.
 func TestDisksThatFailCostNoData(t *testing.T) {
-	g := newGroup(t, bothKeys)
+	g := newShard(t, bothKeys)
 	var disks [members]*brokenDisk
 	for r := range g.members {
 		disks[r] = &brokenDisk{}

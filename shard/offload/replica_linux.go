@@ -61,7 +61,7 @@ func Open(d *Device, c replica.Config) (*Replica, error) {
 	if err := CheckKeys(c.Keys, self); err != nil {
 		return nil, err
 	}
-	l := &Replica{device: d, key: bpf.Key{Addr: self, Group: c.Group}, wake: bpf.WakeOnChosen,
+	l := &Replica{device: d, key: bpf.Key{Addr: self, Shard: c.Shard}, wake: bpf.WakeOnChosen,
 		journal: c.Journal, pinDir: c.PinDir, headers: headersIPv4}
 	if c.AwaitSync { // the kernel stores nothing
 		l.journal = nil

@@ -31,7 +31,7 @@ const (
 
 // backlog holds the requests of clients that a busy replica has received and not processed.
 // Messages of replicas overtake them. In the socket they would wait behind the requests, for longer
-// than the election timeout, and the group would replace one busy leader after the other.
+// than the election timeout, and the shard would replace one busy leader after the other.
 type backlog struct {
 	requests []transport.Datagram // copies, the oldest first
 	bytes    int                  // their cost

@@ -12,7 +12,7 @@ type Counters struct {
 	// NotForServers counts answers, which only clients accept.
 	NotForServers uint64 `json:"not_for_servers" metric:"frames_rejected_total,reason=not_for_servers" help:"Frames that were rejected."`
 	WrongCluster  uint64 `json:"wrong_cluster" metric:"frames_rejected_total,reason=wrong_cluster"`
-	WrongGroup    uint64 `json:"wrong_shard" metric:"frames_rejected_total,reason=wrong_shard"`
+	WrongShard    uint64 `json:"wrong_shard" metric:"frames_rejected_total,reason=wrong_shard"`
 	// WrongSource counts frames of a replica from an address that is not the replica's.
 	WrongSource uint64 `json:"wrong_source" metric:"frames_rejected_total,reason=wrong_source"`
 	// Unproved counts requests without a valid proof of the client's address.

@@ -38,18 +38,18 @@ func (p *post) Send(batch []transport.Datagram) error {
 	return nil
 }
 
-func at(group, index int) wire.Addr {
-	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(group), byte(index)}), 7000)
+func at(shard, index int) wire.Addr {
+	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(shard), byte(index)}), 7000)
 }
 
-// Frames of other groups decide transactions. A replica accepts them only from the address of their
+// Frames of other shards decide transactions. A replica accepts them only from the address of their
 // sender and with the replica key.
 func TestFramesFromOtherShards(t *testing.T) {
 	keys := wire.Keys{Replica: wire.NewKey([16]byte{1}), Client: wire.NewKey([16]byte{2})}
-	groups := [][]wire.Addr{{at(0, 0), at(0, 1), at(0, 2)}, {at(1, 0), at(1, 1), at(1, 2)}}
+	shards := [][]wire.Addr{{at(0, 0), at(0, 1), at(0, 2)}, {at(1, 0), at(1, 1), at(1, 2)}}
 	for name, c := range map[string]struct {
 		from   wire.Addr
-		group  wire.GroupID
+		shard  wire.ShardID
 		sender wire.ReplicaID
 		key    wire.Key
 		taken  bool
@@ -66,9 +66,9 @@ func TestFramesFromOtherShards(t *testing.T) {
 	} {
 		for _, kind := range []wire.Kind{wire.KindInquiry, wire.KindInquiryReply} {
 			e := &listener{}
-			r := replica.New(replica.Config{Cluster: 7, Group: 0, Self: 0, Peers: groups[0], Groups: groups, Keys: keys, DatagramBytes: 1400},
+			r := replica.New(replica.Config{Cluster: 7, Shard: 0, Self: 0, Peers: shards[0], Shards: shards, Keys: keys, DatagramBytes: 1400},
 				e, &replica.MemoryDisk{}, replica.UserSpace{})
-			f := wire.Frame{Header: wire.Header{Kind: kind, Cluster: 7, Group: c.group, Sender: c.sender}, Body: []byte("word")}
+			f := wire.Frame{Header: wire.Header{Kind: kind, Cluster: 7, Shard: c.shard, Sender: c.sender}, Body: []byte("word")}
 			data, err := f.Append(nil)
 			if err != nil {
 				t.Fatal(err)
@@ -87,12 +87,12 @@ func TestFramesFromOtherShards(t *testing.T) {
 	}
 }
 
-// Frames for another group are signed with the replica key and name their sender and its group.
+// Frames for another shard are signed with the replica key and name their sender and its shard.
 func TestFramesToOtherShards(t *testing.T) {
 	keys := wire.Keys{Replica: wire.NewKey([16]byte{1}), Client: wire.NewKey([16]byte{2})}
-	groups := [][]wire.Addr{{at(0, 0), at(0, 1), at(0, 2)}, {at(1, 0), at(1, 1), at(1, 2)}}
+	shards := [][]wire.Addr{{at(0, 0), at(0, 1), at(0, 2)}, {at(1, 0), at(1, 1), at(1, 2)}}
 	e := &listener{say: []replica.CrossShardMessage{{1, 2, wire.KindInquiry, []byte("question")}, {5, 0, wire.KindInquiry, nil}}}
-	r := replica.New(replica.Config{Cluster: 7, Group: 0, Self: 1, Peers: groups[0], Groups: groups, Keys: keys, DatagramBytes: 1400},
+	r := replica.New(replica.Config{Cluster: 7, Shard: 0, Self: 1, Peers: shards[0], Shards: shards, Keys: keys, DatagramBytes: 1400},
 		e, &replica.MemoryDisk{}, replica.UserSpace{})
 	out := &post{}
 	if err := r.Step(replica.Instant{Now: 1}, nil, out); err != nil {
@@ -102,7 +102,7 @@ func TestFramesToOtherShards(t *testing.T) {
 		t.Fatalf("sent %v, counted %+v", out.sent, r.Counters())
 	}
 	f, raw, _, err := wire.Parse(out.sent[0].Data)
-	if err != nil || !keys.Replica.Verify(raw) || f.Group != 0 || f.Sender != 1 || f.Kind != wire.KindInquiry || string(f.Body) != "question" {
+	if err != nil || !keys.Replica.Verify(raw) || f.Shard != 0 || f.Sender != 1 || f.Kind != wire.KindInquiry || string(f.Body) != "question" {
 		t.Errorf("%+v, %v", f.Header, err)
 	}
 }

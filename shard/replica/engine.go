@@ -76,12 +76,12 @@ type Ready struct {
 	Persist *paxos.Promise
 	// Freed are cells of proposals that the offload may use again.
 	Freed []wire.Cell
-	// Ended: the group's state was given up, and this engine has ended. A new one takes its place,
+	// Ended: the shard's state was given up, and this engine has ended. A new one takes its place,
 	// and starts from the promise.
 	Ended bool
 	// Members is set when the configuration has changed. The numbers in Send refer to it.
 	Members *paxos.Membership
-	// Left: the group no longer needs this replica, and this engine has ended.
+	// Left: the shard no longer needs this replica, and this engine has ended.
 	Left bool
 	// Differs: the replica's data differs from the majority's. It takes no part any more.
 	Differs bool
@@ -109,7 +109,7 @@ type Ready struct {
 
 // CrossShardMessage is a frame for a replica of another shard.
 type CrossShardMessage struct {
-	Group   wire.GroupID
+	Shard   wire.ShardID
 	Replica wire.ReplicaID
 	Kind    wire.Kind
 	Body    []byte

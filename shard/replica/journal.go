@@ -32,7 +32,7 @@ type AsyncJournal interface {
 	WriteNow()
 }
 
-// DiskCounting is implemented by an engine that counts what the disks of its group hold.
+// DiskCounting is implemented by an engine that counts what the disks of its shard hold.
 type DiskCounting interface {
 	// OnDisk reports that the log of a view survives a power loss up to an op. It is not called
 	// with Config.AwaitSync.

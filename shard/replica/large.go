@@ -34,7 +34,7 @@ func (r *Replica) hasRoom(to wire.Addr, bytes int) bool {
 	return !ok || conn.HasRoom(to, bytes)
 }
 
-// announcing is implemented by an engine that warns its group before it handles a large request.
+// announcing is implemented by an engine that warns its shard before it handles a large request.
 type announcing interface {
 	// Expect reports whether the engine needs a turn before it gets a request of so many bytes.
 	Expect(t Instant, bytes int) bool

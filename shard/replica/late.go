@@ -13,7 +13,7 @@ type lenient interface {
 	Late(t Instant, by wire.Duration)
 }
 
-// judged is implemented by an engine that compares how well the members of its group would serve.
+// judged is implemented by an engine that compares how well the members of its shard would serve.
 type judged interface {
 	Fitness() *fitness.Member
 }

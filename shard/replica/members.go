@@ -12,7 +12,7 @@ import (
 type Named interface {
 	// Membership returns the present configuration. Ready reports each change.
 	Membership() paxos.Membership
-	// StepFrom is like Step. If the frame is from a replica of the own group, node is the name of
+	// StepFrom is like Step. If the frame is from a replica of the own shard, node is the name of
 	// the node at its source address. The engine then checks the number of the sender itself.
 	StepFrom(t Instant, from wire.Addr, node string, f wire.Frame)
 }
@@ -32,16 +32,16 @@ type regrouping interface {
 	Regroup(self wire.ReplicaID, peers []wire.Addr)
 }
 
-// Locate sets the addresses of all replicas, by group and index. An address that is not known is
+// Locate sets the addresses of all replicas, by shard and index. An address that is not known is
 // invalid. It is called in the replica's goroutine.
-func (r *Replica) Locate(groups [][]wire.Addr) { r.LocateNodes(groups, r.cfg.Nodes) }
+func (r *Replica) Locate(shards [][]wire.Addr) { r.LocateNodes(shards, r.cfg.Nodes) }
 
 // LocateNodes is like Locate, and replaces [Config.Nodes], too.
-func (r *Replica) LocateNodes(groups [][]wire.Addr, nodes map[string]wire.Addr) {
-	r.cfg.Groups = groups
+func (r *Replica) LocateNodes(shards [][]wire.Addr, nodes map[string]wire.Addr) {
+	r.cfg.Shards = shards
 	switch {
 	case r.members.engine == nil:
-		r.setPeers(r.cfg.Self, groups[r.cfg.Group])
+		r.setPeers(r.cfg.Self, shards[r.cfg.Shard])
 	case !maps.Equal(nodes, r.cfg.Nodes):
 		r.setNodes(nodes)
 		r.setMembers(r.members.Membership)
@@ -85,7 +85,7 @@ func (r *Replica) fromGuest(from wire.Addr, f *wire.Frame) bool {
 // step passes a frame to the engine.
 func (r *Replica) step(t Instant, from wire.Addr, f *wire.Frame) {
 	switch m := &r.members; {
-	case m.engine == nil || !f.Kind.FromReplica() || f.Kind.AcrossGroups():
+	case m.engine == nil || !f.Kind.FromReplica() || f.Kind.AcrossShards():
 		r.engine.Step(t, from, *f)
 	case r.fromMember(from, f):
 		m.engine.StepFrom(t, from, m.Names[f.Sender], *f)
@@ -102,11 +102,11 @@ func (r *Replica) receiver(e *paxos.Envelope) wire.Addr {
 	return r.cfg.Peers[e.To]
 }
 
-// Left reports whether the group no longer needs the replica. It does nothing from then on, and its
+// Left reports whether the shard no longer needs the replica. It does nothing from then on, and its
 // owner ends it and deletes what it has stored.
 func (r *Replica) Left() bool { return r.members.left }
 
-// setPeers sets the members of the replica's own group. After a change the offload is fenced and
+// setPeers sets the members of the replica's own shard. After a change the offload is fenced and
 // armed again in the next turn, because the kernel would go on with the old addresses.
 func (r *Replica) setPeers(self wire.ReplicaID, peers []wire.Addr) {
 	if self != r.cfg.Self || !slices.Equal(peers, r.cfg.Peers) {

@@ -336,7 +336,7 @@ func (r *Replica) readAcks(t Instant) {
 		o.entered[i] = op
 		o.stats.Counted++
 		r.step(t, r.cfg.Peers[i], &wire.Frame{Header: wire.Header{
-			Kind: wire.KindAccepted, Cluster: r.cfg.Cluster, Group: r.cfg.Group, View: o.term.View, Op: op,
+			Kind: wire.KindAccepted, Cluster: r.cfg.Cluster, Shard: r.cfg.Shard, View: o.term.View, Op: op,
 			Sender: wire.ReplicaID(i), Incarnation: o.term.Vector[i],
 		}})
 	}

@@ -398,7 +398,7 @@ func (r *Replica) judgeReplies(t Instant, c *check, arrived bool) {
 
 func (r *Replica) proofFrame(kind wire.Kind, chosen, op wire.Op) wire.Frame {
 	view, incarnation := r.engine.Standing()
-	return wire.Frame{Header: wire.Header{Kind: kind, Cluster: r.cfg.Cluster, Group: r.cfg.Group, View: view, Op: op, Chosen: chosen,
+	return wire.Frame{Header: wire.Header{Kind: kind, Cluster: r.cfg.Cluster, Shard: r.cfg.Shard, View: view, Op: op, Chosen: chosen,
 		Sender: r.cfg.Self, Incarnation: incarnation}}
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-// tested is a group of three on a simulated network, with a model of the kernel in each host.
+// tested is a shard of three on a simulated network, with a model of the kernel in each host.
 // Member 0 leads, and sends one entry in each turn.
 type tested struct {
 	t     *testing.T
@@ -37,7 +37,7 @@ type flying struct {
 type host struct {
 	follower
 	transport.Conn
-	group *tested
+	shard *tested
 	self  int
 	r     *replica.Replica
 	// sentAt is the time of the last entry.
@@ -68,7 +68,7 @@ type hostKernel struct {
 func newTested(t *testing.T, delay wire.Duration, loss float64) *tested {
 	g := &tested{t: t, now: wire.Time(wire.Second), delay: delay, loss: loss, random: rand.New(rand.NewPCG(1, 2))}
 	for i := range g.hosts {
-		h := &host{group: g, self: i, faults: map[replica.Offloads]string{}}
+		h := &host{shard: g, self: i, faults: map[replica.Offloads]string{}}
 		cfg := replica.Config{Cluster: 7, Self: wire.ReplicaID(i), Peers: []wire.Addr{at(0, 0), at(0, 1), at(0, 2)},
 			Offloads: replica.AllOffloads, DatagramBytes: 1400}
 		h.r = replica.New(cfg, h, &replica.MemoryDisk{}, hostKernel{host: h})
@@ -89,7 +89,7 @@ func (h *host) State() (s replica.State) {
 
 func (h *host) Step(_ replica.Instant, _ wire.Addr, f wire.Frame) {
 	if f.Kind != wire.KindAccept || f.Op == 0 {
-		h.group.t.Fatalf("the engine got a frame of a test: %+v", f.Header)
+		h.shard.t.Fatalf("the engine got a frame of a test: %+v", f.Header)
 	}
 }
 
@@ -113,17 +113,17 @@ func (h *host) Send(batch []transport.Datagram) error {
 		to := slices.Index([]wire.Addr{at(0, 0), at(0, 1), at(0, 2)}, d.Addr)
 		f, _, _, _ := wire.Parse(d.Data)
 		if f.Flags&wire.FlagBroadcast != 0 && f.Op > 0 {
-			h.broadcastAt = h.group.now
+			h.broadcastAt = h.shard.now
 		}
 		train := h.noteTrain(&f)
 		switch {
 		case f.Flags&wire.FlagBroadcast == 0 || h.blind:
-			h.group.send(h.self, to, d.Data)
-		case !h.group.hosts[to].dead: // otherwise it waits for the hardware address
+			h.shard.send(h.self, to, d.Data)
+		case !h.shard.hosts[to].dead: // otherwise it waits for the hardware address
 			h.out++
-			for to, other := range h.group.hosts {
+			for to, other := range h.shard.hosts {
 				if to != h.self && !other.deaf && !(train && other.deafToTrains) {
-					h.group.send(h.self, to, d.Data)
+					h.shard.send(h.self, to, d.Data)
 				}
 			}
 		}
@@ -143,14 +143,14 @@ func (h *host) receive(p flying) bool {
 	case !h.armed || len(rest) > 0, h.joins && f.Kind == wire.KindReadIndexProbe, h.splitsTests && train && f.Op == 0:
 		return true
 	case f.Kind == wire.KindAccept && f.Op > 0 && !h.paused:
-		h.ackedAt, h.kept = h.group.now, append(h.kept, f)
+		h.ackedAt, h.kept = h.shard.now, append(h.kept, f)
 		return false
 	case f.Kind != wire.KindReadIndexProbe && (!train || f.Chosen == 0):
 		return true
 	}
 	f.Kind, f.Sender, f.Body = wire.KindReadIndexReply, wire.ReplicaID(h.self), nil
 	if reply, _ := f.Append(nil); !h.mute && !(train && h.muteToTrains) {
-		h.group.send(h.self, p.from, reply)
+		h.shard.send(h.self, p.from, reply)
 	}
 	return false
 }

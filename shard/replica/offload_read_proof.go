@@ -119,7 +119,7 @@ func nextFollower(r *Replica, after wire.ReplicaID) wire.ReplicaID {
 func (p *readTest) request(r *Replica, t Instant, from wire.Addr) []byte {
 	head := readcache.Head{Nonce: uint64(p.round), Tag: r.offload.reads.cache.AddTest(), Limit: wire.MaxBody, Asks: true}
 	f := wire.Frame{
-		Header: wire.Header{Kind: wire.KindCachedRead, Cluster: r.cfg.Cluster, Group: r.cfg.Group, Chosen: r.proofs.For(from, t.Wall), Sender: wire.ClientSender},
+		Header: wire.Header{Kind: wire.KindCachedRead, Cluster: r.cfg.Cluster, Shard: r.cfg.Shard, Chosen: r.proofs.For(from, t.Wall), Sender: wire.ClientSender},
 		Body:   head.Append(nil), Ticket: r.cfg.Secrets.TestTicket(),
 	}
 	sender, err := r.cipher.Sender(&f)

@@ -14,8 +14,8 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-// readGroup is a group of three whose leader, member 0, has the model of the programs.
-type readGroup struct {
+// readShard is a shard of three whose leader, member 0, has the model of the programs.
+type readShard struct {
 	now     wire.Time
 	hosts   [3]*readHost
 	machine *model.Machine
@@ -34,7 +34,7 @@ type readGroup struct {
 // readHost is the engine, the offload and the connection of one member.
 type readHost struct {
 	listener
-	group *readGroup
+	shard *readShard
 	self  int
 	r     *replica.Replica
 	cache *readcache.Cache
@@ -45,23 +45,23 @@ type readHost struct {
 
 type readKernel struct {
 	replica.UserSpace
-	group  *readGroup
+	shard  *readShard
 	slot   *model.Slot
 	config model.Config
 }
 
 var readPeers = []wire.Addr{at(0, 0), at(0, 1), at(0, 2)}
 
-func newReadGroup(mode wire.Encryption) *readGroup {
-	g := &readGroup{now: wire.Time(wire.Second), machine: model.NewMachine(1), random: rand.New(rand.NewPCG(1, 2)), asking: true}
+func newReadShard(mode wire.Encryption) *readShard {
+	g := &readShard{now: wire.Time(wire.Second), machine: model.NewMachine(1), random: rand.New(rand.NewPCG(1, 2)), asking: true}
 	file := wire.Keys{Replica: wire.NewKey([wire.KeySize]byte{1}), Client: wire.NewKey([wire.KeySize]byte{2})}
 	for i := range g.hosts {
-		h := &readHost{group: g, self: i}
+		h := &readHost{shard: g, self: i}
 		cfg := replica.Config{Cluster: 7, Self: wire.ReplicaID(i), Peers: readPeers, Offloads: replica.OffloadRead, DatagramBytes: 1400,
 			Keys: file.Founded(5), Secrets: seal.ForNode(file, mode).Founded(5), ProofKey: wire.NewKey([wire.KeySize]byte{3})}
 		var offload replica.Offload = replica.UserSpace{}
 		if i == 0 {
-			offload = &readKernel{group: g, slot: g.machine.Open(model.Key{Addr: readPeers[0]}), config: model.Config{
+			offload = &readKernel{shard: g, slot: g.machine.Open(model.Key{Addr: readPeers[0]}), config: model.Config{
 				Cluster: 7, View: 3, Members: []model.Member{{Addr: readPeers[0]}}, ClientKey: cfg.Keys.Client,
 				NoteMaster: cfg.Secrets.NoteMaster(), Founding: 5, ProofKey: cfg.ProofKey, AnswerBytes: 1400}}
 		}
@@ -84,7 +84,7 @@ func (h *readHost) Step(_ replica.Instant, _ wire.Addr, f wire.Frame) {
 
 // Ready does what a leader does for a client that asks for an offer.
 func (h *readHost) Ready(t replica.Instant) (r replica.Ready) {
-	if g := h.group; h.self == 0 && g.asking && (h.cache.Active() || h.cache.Begin(0)) {
+	if g := h.shard; h.self == 0 && g.asking && (h.cache.Active() || h.cache.Begin(0)) {
 		g.offered = h.cache.Offer(0) != nil
 	}
 	h.cache.Extend(t.Now.Add(wire.Second), 0, 0)
@@ -94,7 +94,7 @@ func (h *readHost) Ready(t replica.Instant) (r replica.Ready) {
 
 func (h *readHost) Send(batch []transport.Datagram) error {
 	for _, d := range batch {
-		h.group.send(h.self, slices.Index(readPeers, d.Addr), d.Data)
+		h.shard.send(h.self, slices.Index(readPeers, d.Addr), d.Data)
 	}
 	return nil
 }
@@ -115,22 +115,22 @@ func (*readKernel) LosesTrains(replica.Offloads, wire.ReplicaID) {}
 
 func (k *readKernel) Passed(o replica.Offloads, _ bool) {
 	if o == replica.OffloadRead {
-		k.group.fault = ""
+		k.shard.fault = ""
 	}
 }
 
 func (k *readKernel) Failed(o replica.Offloads, _ wire.ReplicaID, unseen bool) {
-	k.group.fault, k.group.everFailed = fmt.Sprintf("%v, unseen: %v", o, unseen), true
+	k.shard.fault, k.shard.everFailed = fmt.Sprintf("%v, unseen: %v", o, unseen), true
 }
 
-func (g *readGroup) send(from, to int, data []byte) {
+func (g *readShard) send(from, to int, data []byte) {
 	if g.random.Float64() >= g.loss {
 		g.flying = append(g.flying, flying{g.now.Add(wire.Millisecond), from, to, slices.Clone(data)})
 	}
 }
 
 // answers reports whether the leader's programs take a packet.
-func (g *readGroup) answers(p flying) bool {
+func (g *readShard) answers(p flying) bool {
 	if p.to != 0 || wire.KindOf(p.data) != wire.KindCachedRead {
 		return false
 	}
@@ -146,7 +146,7 @@ func (g *readGroup) answers(p flying) bool {
 	return v == model.Answer
 }
 
-func (g *readGroup) run(length wire.Duration) {
+func (g *readShard) run(length wire.Duration) {
 	for end := g.now.Add(length); g.now < end; g.now = g.now.Add(2 * wire.Millisecond) {
 		var in [3][]transport.Datagram
 		for len(g.flying) > 0 && g.flying[0].at <= g.now {
@@ -167,14 +167,14 @@ func (g *readGroup) run(length wire.Duration) {
 	}
 }
 
-func (g *readGroup) state() string { return fmt.Sprintf("offered: %v; %s", g.offered, g.fault) }
+func (g *readShard) state() string { return fmt.Sprintf("offered: %v; %s", g.offered, g.fault) }
 
 const readsWork = "offered: true; "
 
 // lostAnswers says what goes wrong when the kernel's answers do not arrive, or it sees no reads.
 func lostAnswers() string {
 	for _, mode := range []wire.Encryption{wire.EncryptionOff, wire.EncryptionRequired} {
-		g := newReadGroup(mode)
+		g := newReadShard(mode)
 		for _, step := range []struct {
 			blind, mute bool
 			want        string
@@ -205,7 +205,7 @@ func TestALeaderWhoseAnswersAreLostMakesNoOffers(t *testing.T) {
 }
 
 func TestTheNetworkIsNoFaultOfTheOffloadRead(t *testing.T) {
-	g := newReadGroup(wire.EncryptionRequired)
+	g := newReadShard(wire.EncryptionRequired)
 	g.loss = 0.2
 	g.run(30 * wire.Second)
 	g.loss = 0
@@ -224,7 +224,7 @@ func TestTheNetworkIsNoFaultOfTheOffloadRead(t *testing.T) {
 }
 
 func TestAShardWithoutReadsSendsNoTests(t *testing.T) {
-	g := newReadGroup(wire.EncryptionRequired)
+	g := newReadShard(wire.EncryptionRequired)
 	g.run(wire.Second)
 	g.asking = false
 	g.run(wire.Second)
@@ -237,7 +237,7 @@ func TestAShardWithoutReadsSendsNoTests(t *testing.T) {
 
 // answersAfter says whether the kernel goes on answering after an event that ends the service.
 func answersAfter(event func(*readHost)) string {
-	g := newReadGroup(wire.EncryptionRequired)
+	g := newReadShard(wire.EncryptionRequired)
 	g.run(wire.Second)
 	leader := g.hosts[0]
 	if !leader.r.Offload().Reads.Answering {

@@ -54,7 +54,7 @@ func (k hostKernel) Drain(take func(wire.Frame)) {
 	k.kept = nil
 }
 
-// trainRules has a check for each mutant. It gets a group that has sent small entries for a second.
+// trainRules has a check for each mutant. It gets a shard that has sent small entries for a second.
 var trainRules = map[string]func(g *tested) (holds bool){
 	"lost-trains-broadcast": func(g *tested) bool {
 		g.hosts[0].large, g.hosts[2].deafToTrains = true, true

@@ -5,19 +5,19 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// acceptable checks the cluster, group, kind and source address of a frame.
+// acceptable checks the cluster, shard, kind and source address of a frame.
 func (r *Replica) acceptable(t Instant, from wire.Addr, f *wire.Frame) bool {
 	switch {
 	case f.Cluster != r.cfg.Cluster:
 		r.counters.WrongCluster++
 		r.reject(t.Now, from, OtherCluster)
-	case f.Kind.AcrossGroups():
-		if a, known := r.address(f.Group, f.Sender); known && a == from && f.Group != r.cfg.Group {
+	case f.Kind.AcrossShards():
+		if a, known := r.address(f.Shard, f.Sender); known && a == from && f.Shard != r.cfg.Shard {
 			return true
 		}
 		r.counters.WrongSource++
-	case f.Group != r.cfg.Group:
-		r.counters.WrongGroup++
+	case f.Shard != r.cfg.Shard:
+		r.counters.WrongShard++
 	case f.Kind.FromReplica() && !r.fromMember(from, f) && !r.fromGuest(from, f):
 		r.counters.WrongSource++
 		r.misplaced(t, f.Sender, from)
@@ -41,10 +41,10 @@ func (r *Replica) misplaced(t Instant, who wire.ReplicaID, from wire.Addr) {
 	}
 }
 
-// address returns the address of a replica of any group, and whether it is known.
-func (r *Replica) address(g wire.GroupID, i wire.ReplicaID) (wire.Addr, bool) {
-	if int64(g) >= int64(len(r.cfg.Groups)) || int(i) >= len(r.cfg.Groups[g]) {
+// address returns the address of a replica of any shard, and whether it is known.
+func (r *Replica) address(g wire.ShardID, i wire.ReplicaID) (wire.Addr, bool) {
+	if int64(g) >= int64(len(r.cfg.Shards)) || int(i) >= len(r.cfg.Shards[g]) {
 		return wire.Addr{}, false
 	}
-	return r.cfg.Groups[g][i], r.cfg.Groups[g][i].IsValid()
+	return r.cfg.Shards[g][i], r.cfg.Shards[g][i].IsValid()
 }

@@ -20,7 +20,7 @@ import (
 // the replica's memory may hold the last copy of the data, and the replica goes on from it as soon
 // as the disk works.
 //
-// The price is availability, but only if f+1 disks of a group fail at the same time and the group
+// The price is availability, but only if f+1 disks of a shard fail at the same time and the shard
 // then changes its leader. To go on in the old view, the engine would have to take back a promise,
 // and its protocol has no rule for that.
 

@@ -16,7 +16,7 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// lonely configures a node of two groups of one replica each, in memory.
+// lonely configures a node of two shards of one replica each, in memory.
 func lonely() Config {
 	top := topology.Topology{Cluster: 1, Map: topology.NewMap(2),
 		Nodes: []topology.Node{{Name: "a", Host: fmt.Sprintf("127.%d.%d.1", 1+rand.IntN(254), rand.IntN(256)), Port: 12800}}}

@@ -129,7 +129,7 @@ func TestStatusTellsAll(t *testing.T) {
 	}
 }
 
-// All replicas of a group that have applied the same op have the same hash.
+// All replicas of a shard that have applied the same op have the same hash.
 func TestStatusTellsTheHashOfTheState(t *testing.T) {
 	top := layOut(3, 1, 3)
 	c := newCluster(t, top, bothKeys)
@@ -163,7 +163,7 @@ func TestStatusTellsTheHashOfTheState(t *testing.T) {
 	}
 }
 
-// A node alone is alive and not ready. It is ready when its groups have formed.
+// A node alone is alive and not ready. It is ready when its shards have formed.
 func TestLiveAndReady(t *testing.T) {
 	top := layOut(3, 2, 3)
 	c := newCluster(t, top, bothKeys)
@@ -190,7 +190,7 @@ func TestMetricsOfANode(t *testing.T) {
 	o := c.startWithAdmin("n0")
 	c.leader(1)
 	s := newSocket(t, c.frameKeys())
-	stray := wire.Frame{Header: wire.Header{Kind: wire.KindRead, Cluster: wire.ClusterID(top.Cluster) + 1, Group: 1}}
+	stray := wire.Frame{Header: wire.Header{Kind: wire.KindRead, Cluster: wire.ClusterID(top.Cluster) + 1, Shard: 1}}
 	s.send(endpoint(t, top, topology.ReplicaRef{Group: 1}), stray, s.keys.Client)
 	c.eventually("the stray frame is counted", func() bool { return c.status("n0", 1).Counters.WrongCluster == 1 })
 	code, text, h := o.do(http.MethodGet, "/metrics", "")
@@ -213,7 +213,7 @@ func TestMetricsOfANode(t *testing.T) {
 
 // A wrong request gets an error in JSON and changes nothing.
 func TestWrongRequests(t *testing.T) {
-	top := layOut(3, 2, 1) // group 0 on n0, group 1 on n1
+	top := layOut(3, 2, 1) // shard 0 on n0, shard 1 on n1
 	c := newCluster(t, top, bothKeys)
 	o := c.startWithAdmin("n0").atSocket()
 	c.start("n1")
@@ -268,7 +268,7 @@ func TestOffloadsAreSwitchedByName(t *testing.T) {
 	c.nodes["n0"].AwaitOffload(within(t, patience)) // what is just being loaded cannot be stopped
 	for _, step := range []struct {
 		body string
-		want [2]string // of group 0 and group 1
+		want [2]string // of shard 0 and shard 1
 	}{
 		{`{"offloads":"ack","off":true}`, [2]string{"broadcast,quorum,read", "broadcast,quorum,read"}},
 		{`{"shard":1,"offloads":"quorum","off":true}`, [2]string{"broadcast,quorum,read", "broadcast,read"}},

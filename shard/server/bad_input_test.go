@@ -152,7 +152,7 @@ func TestKeysOfOtherShardsAreRefused(t *testing.T) {
 		{Header: wire.Header{Kind: wire.KindRead}, Body: txn.ReadRequestBody.Append(nil, &txn.ReadRequest{Nonce: 5, Keys: [][]byte{key}})},
 		{Header: wire.Header{Kind: wire.KindSubmit}, Body: txn.SubmitBody.Append(nil, &txn.Submit{ID: txn.ID{Client: 1, Seq: 1}, Session: 1, Work: work})},
 	} {
-		f.Cluster, f.Group, f.Sender = wire.ClusterID(top.Cluster), wire.GroupID(at), wire.ClientSender
+		f.Cluster, f.Shard, f.Sender = wire.ClusterID(top.Cluster), wire.ShardID(at), wire.ClientSender
 		leader := slices.Index(top.Groups[at].Members, c.leader(at))
 		s.send(endpoint(t, top, topology.ReplicaRef{Group: at, Replica: uint16(leader)}), f, s.keys.Client)
 		r := s.refusal()
@@ -168,7 +168,7 @@ func TestKeysOfOtherShardsAreRefused(t *testing.T) {
 	}
 }
 
-// A replica accepts only frames of its cluster and group with a valid MAC. Frames of other replicas
+// A replica accepts only frames of its cluster and shard with a valid MAC. Frames of other replicas
 // must also come from their address. All other frames are counted and change nothing.
 func TestForgedFramesChangeNothing(t *testing.T) {
 	top := layOut(3, 2, 3)
@@ -197,8 +197,8 @@ func TestForgedFramesChangeNothing(t *testing.T) {
 			func(c *replica.Counters) uint64 { return c.WrongSource }},
 		"a request to another cluster": {func(h *wire.Header) { h.Kind, h.Cluster = wire.KindSubmit, 99 }, keys.Client,
 			func(c *replica.Counters) uint64 { return c.WrongCluster }},
-		"a request to another group": {func(h *wire.Header) { h.Kind, h.Group = wire.KindSubmit, 1 }, keys.Client,
-			func(c *replica.Counters) uint64 { return c.WrongGroup }},
+		"a request to another group": {func(h *wire.Header) { h.Kind, h.Shard = wire.KindSubmit, 1 }, keys.Client,
+			func(c *replica.Counters) uint64 { return c.WrongShard }},
 		"an answer": {func(h *wire.Header) { h.Kind = wire.KindTxnReply }, keys.Client,
 			func(c *replica.Counters) uint64 { return c.NotForServers }},
 	} {

@@ -54,9 +54,9 @@ func (d *discovery) answerClient(from wire.Addr, f *wire.Frame, now int64) (repl
 // refuseOldClient answers a client that is being opened, and is too old to follow slots. It knows
 // no refusal. So it gets an invalid layout, and its error says what to do.
 func refuseOldClient(question *wire.Frame) wire.Frame {
-	advice := topology.Group{Members: []string{"THIS CLIENT IS TOO OLD: rebuild the program with a newer version of anode"}}
+	advice := topology.Shard{Members: []string{"THIS CLIENT IS TOO OLD: rebuild the program with a newer version of anode"}}
 	body := txn.TopologyReplyBody.Append(nil, &txn.TopologyReply{Topology: topology.Topology{
-		Cluster: 1, Map: topology.NewMap(1), Nodes: []topology.Node{{Name: "-", Host: "-", Port: 1}}, Groups: []topology.Group{advice},
+		Cluster: 1, Map: topology.NewMap(1), Nodes: []topology.Node{{Name: "-", Host: "-", Port: 1}}, Groups: []topology.Shard{advice},
 	}})
 	return wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, View: question.View, Op: 1}, Body: body}
 }

@@ -37,7 +37,7 @@ func patientTiming() paxos.Timing {
 // cluster is a set of nodes with promise files, on a loopback address of its own:
 //
 //	127.x.y.z:12000  base port of n0 127.x.y.z:12100  base port of n1      ...
-//	127.x.y.z:12001  group 0 on n0   127.x.y.z:12101  group 0 on n1
+//	127.x.y.z:12001  shard 0 on n0   127.x.y.z:12101  shard 0 on n1
 type cluster struct {
 	tb       testing.TB
 	topology topology.Topology
@@ -51,15 +51,15 @@ type cluster struct {
 	durability server.Durability
 }
 
-// layOut places groups on nodes. Their loopback address is drawn at random, so that clusters of
+// layOut places shards on nodes. Their loopback address is drawn at random, so that clusters of
 // other tests and processes do not interfere.
-func layOut(nodes, groups, replicas int) topology.Topology {
+func layOut(nodes, shards, replicas int) topology.Topology {
 	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254))
-	t := topology.Topology{Cluster: 1 + rand.Uint64N(1<<60), Map: topology.NewMap(uint32(groups))}
+	t := topology.Topology{Cluster: 1 + rand.Uint64N(1<<60), Map: topology.NewMap(uint32(shards))}
 	for i := range nodes {
 		t.Nodes = append(t.Nodes, topology.Node{Name: "n" + strconv.Itoa(i), Host: host, Port: uint16(12000 + 100*i)})
 	}
-	t.Groups = topology.Place(t.Nodes, groups, replicas)
+	t.Groups = topology.Place(t.Nodes, shards, replicas)
 	return t
 }
 
@@ -178,7 +178,7 @@ func (c *cluster) status(name string, g topology.ID) server.ReplicaState {
 	return server.ReplicaState{}
 }
 
-// leader waits for the node whose replica serves a group.
+// leader waits for the node whose replica serves a shard.
 func (c *cluster) leader(g topology.ID) string {
 	c.tb.Helper()
 	var name string
@@ -194,7 +194,7 @@ func (c *cluster) leader(g topology.ID) string {
 	return name
 }
 
-// recovered waits until a node takes part in all its groups.
+// recovered waits until a node takes part in all its shards.
 func (c *cluster) recovered(name string) {
 	c.tb.Helper()
 	c.eventually(name+" takes part in all its groups", func() bool {

@@ -46,7 +46,7 @@ type Config struct {
 	Provisional bool
 	// LoopbackOnly makes the node fail with [ErrNoKeys] if its address is not on loopback.
 	LoopbackOnly bool
-	// DataDir holds one promise file per group. It may be empty only when Disks is set.
+	// DataDir holds one promise file per shard. It may be empty only when Disks is set.
 	DataDir string
 	// Durability says what an acknowledged write survives. The journals are in DataDir.
 	Durability Durability
@@ -65,14 +65,14 @@ type Config struct {
 	Clock replica.Clock
 	// Loses and Cuts, if set, are passed to [replica.Config]. Several goroutines call them.
 	Loses func(wire.Kind) bool
-	Cuts  func(wire.GroupID, wire.Addr) bool
+	Cuts  func(wire.ShardID, wire.Addr) bool
 	// LookUp, if set, replaces the system's resolver. It returns the address of a host.
 	LookUp func(ctx context.Context, host string) (netip.Addr, error)
-	// Timing holds the timeouts of the groups. The zero value means the defaults, without leader
+	// Timing holds the timeouts of the shards. The zero value means the defaults, without leader
 	// leases. It must be the same on all nodes. Only the length of leases may differ, while an
 	// operator changes it node by node.
 	Timing paxos.Timing
-	// Limits are the limits of the groups' logs. The zero value means the defaults. If only
+	// Limits are the limits of the shards' logs. The zero value means the defaults. If only
 	// BatchBytes is 0, an entry fills one datagram. KeepBytes is lowered if the logs of all
 	// replicas would need too much memory together.
 	Limits paxos.Limits

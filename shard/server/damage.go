@@ -79,7 +79,7 @@ type repairs map[topology.ID]repair
 // step ends the damaged replicas that may end, and returns their shards. waits: others are left.
 func (all repairs) step(run context.Context, n *Node) (ended []topology.ID, waits bool) {
 	for _, s := range n.hosted.all() {
-		r, known := all[s.Group]
+		r, known := all[s.Shard]
 		switch {
 		case s.damage.Load() != nil:
 			r.report(n, s, admin.Failure, "the replica's data in memory is damaged, and is loaded again from the disk or from the other members. "+
@@ -90,18 +90,18 @@ func (all repairs) step(run context.Context, n *Node) (ended []topology.ID, wait
 			}
 			n.hosted.end(s, &n.problems)
 			if err := s.odd.retract(); err != nil {
-				n.cfg.Log.Error("the node cannot note that its data no longer differs", "shard", uint32(s.Group), "error", err)
+				n.cfg.Log.Error("the node cannot note that its data no longer differs", "shard", uint32(s.Shard), "error", err)
 			}
-			ended, r.endedAt, r.successor = append(ended, s.Group), time.Now(), ""
+			ended, r.endedAt, r.successor = append(ended, s.Shard), time.Now(), ""
 		case known:
 			r.report(n, s, admin.Warning, "the replica's data in memory was damaged, and the node has replaced it. "+
 				"Clients may have read wrong values before: test the memory of this machine")
 		default:
 			continue
 		}
-		if all[s.Group] = r; s.damage.Load() == nil && time.Since(r.endedAt) > repairedFor {
-			delete(all, s.Group)
-			n.Solved(admin.Problem{Cause: admin.CauseDamaged, Shard: new(s.Group)})
+		if all[s.Shard] = r; s.damage.Load() == nil && time.Since(r.endedAt) > repairedFor {
+			delete(all, s.Shard)
+			n.Solved(admin.Problem{Cause: admin.CauseDamaged, Shard: new(s.Shard)})
 		}
 	}
 	return ended, waits
@@ -109,8 +109,8 @@ func (all repairs) step(run context.Context, n *Node) (ended []topology.ID, wait
 
 // report reports the problem, and logs each change of it.
 func (r *repair) report(n *Node, s *hosted, severity admin.Severity, text string) {
-	n.Report(admin.Problem{Cause: admin.CauseDamaged, Severity: severity, Shard: new(s.Group), Text: text, Logged: true})
-	log := n.cfg.Log.With("shard", uint32(s.Group), "cause", admin.CauseDamaged)
+	n.Report(admin.Problem{Cause: admin.CauseDamaged, Severity: severity, Shard: new(s.Shard), Text: text, Logged: true})
+	log := n.cfg.Log.With("shard", uint32(s.Shard), "cause", admin.CauseDamaged)
 	switch err := s.damage.Load(); {
 	case r.text == text:
 	case err != nil:

@@ -94,7 +94,7 @@ func (f *facts) file() (file directory.File, digest uint64) {
 
 // news returns what the replica of a shard has to know.
 func (f *facts) news(v *gossip.View, id topology.ID) hosting.News {
-	return query(f, func(c *gossip.Core) hosting.News { return hosting.NewsOf(c, v, wire.GroupID(id)) })
+	return query(f, func(c *gossip.Core) hosting.News { return hosting.NewsOf(c, v, wire.ShardID(id)) })
 }
 
 // publish is [gossip.Core.Update]. It does not block.

@@ -27,7 +27,7 @@ func TestANameIsSavedWithoutANewFact(t *testing.T) {
 
 func TestOnePromiseDoesNotPublishAnAddedShard(t *testing.T) {
 	members := []string{"a", "b", "c"}
-	d := directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Group{{Members: members}}})
+	d := directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: members}}})
 	d.AddAddition(directory.Addition{ID: 1, Members: members})
 	served := paxos.Formation{Stage: paxos.Served}
 	if !addServed(&d, &paxos.Promise{Formation: served}) || addServed(&d, &paxos.Promise{Group: 1, Formation: served}) {

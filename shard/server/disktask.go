@@ -51,7 +51,7 @@ func (r *reporter) taskProblems(metadata *diskTask) (all []admin.Problem) {
 		add(nil, "the node cannot read its free room and the age of its backup", r.disk.task.failure())
 	}
 	for _, s := range r.hosted.all() {
-		add(new(s.Group), "the journal grows", s.checkpointFailure(r.cfg.DataDir))
+		add(new(s.Shard), "the journal grows", s.checkpointFailure(r.cfg.DataDir))
 	}
 	return all
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// dying is a client that stops in the middle of a commit over groups 0 and 1.
+// dying is a client that stops in the middle of a commit over shards 0 and 1.
 type dying struct {
 	*socket
 	c       *cluster
@@ -25,8 +25,8 @@ type dying struct {
 // doubtBound is how long transaction recovery waits by default.
 const doubtBound = 250 * wire.Millisecond
 
-// ask sends a request to a group's leader until an answer of that kind comes.
-func (d *dying) ask(g wire.GroupID, kind, want wire.Kind, body []byte, or ...wire.Kind) (answer []byte) {
+// ask sends a request to a shard's leader until an answer of that kind comes.
+func (d *dying) ask(g wire.ShardID, kind, want wire.Kind, body []byte, or ...wire.Kind) (answer []byte) {
 	d.tb.Helper()
 	top := &d.c.topology
 	leader := slices.Index(top.Groups[g].Members, d.c.leader(topology.ID(g)))
@@ -36,14 +36,14 @@ func (d *dying) ask(g wire.GroupID, kind, want wire.Kind, body []byte, or ...wir
 		if time.Now().After(deadline) {
 			d.tb.Fatalf("shard %d does not answer a %v", g, kind)
 		}
-		d.send(to, wire.Frame{Header: wire.Header{Kind: kind, Cluster: wire.ClusterID(top.Cluster), Group: g, Sender: wire.ClientSender}, Body: body}, d.keys.Client)
+		d.send(to, wire.Frame{Header: wire.Header{Kind: kind, Cluster: wire.ClusterID(top.Cluster), Shard: g, Sender: wire.ClientSender}, Body: body}, d.keys.Client)
 		n, err := d.conn.Recv(in, 200*time.Millisecond)
 		if err != nil {
 			d.tb.Fatal(err)
 		}
 		for _, got := range in[:n] {
 			transport.Each(got.Data, d.keys, func(f wire.Frame) {
-				if (f.Kind == want || slices.Contains(or, f.Kind)) && f.Group == g {
+				if (f.Kind == want || slices.Contains(or, f.Kind)) && f.Shard == g {
 					answer = slices.Clone(f.Body)
 				}
 			})
@@ -53,19 +53,19 @@ func (d *dying) ask(g wire.GroupID, kind, want wire.Kind, body []byte, or ...wir
 }
 
 func (d *dying) openSessions() {
-	for g := range wire.GroupID(2) {
+	for g := range wire.ShardID(2) {
 		var r txn.SessionReply
 		open := txn.OpenSession{Client: d.id.Client, First: 1}
 		if err := txn.SessionReplyBody.Decode(d.ask(g, wire.KindOpenSession, wire.KindSessionReply, txn.OpenSessionBody.Append(nil, &open)), &r); err != nil {
 			d.tb.Fatal(err)
 		}
-		d.members = append(d.members, twopc.Member{Group: g, Generation: r.Generation, Session: r.Session})
+		d.members = append(d.members, twopc.Member{Shard: g, Generation: r.Generation, Session: r.Session})
 	}
 }
 
 // prepare reports whether the vote is a yes. A busy machine can delay a second prepare until
 // transaction recovery has aborted the transaction. Any other no fails the test.
-func (d *dying) prepare(g wire.GroupID, key string) bool {
+func (d *dying) prepare(g wire.ShardID, key string) bool {
 	d.tb.Helper()
 	if d.began.IsZero() {
 		d.began = time.Now()
@@ -80,7 +80,7 @@ func (d *dying) prepare(g wire.GroupID, key string) bool {
 	return r.Status == txn.StatusYes
 }
 
-// forge sends group 0 a commit that would make half of a transaction. It is refused, or comes when
+// forge sends shard 0 a commit that would make half of a transaction. It is refused, or comes when
 // the transaction is settled.
 func (d *dying) forge(id txn.ID) {
 	d.tb.Helper()
@@ -101,7 +101,7 @@ func (c *cluster) doubtsHadTime() {
 	}
 }
 
-// A client dies and leaves a prepared transaction. The groups settle it by transaction recovery,
+// A client dies and leaves a prepared transaction. The shards settle it by transaction recovery,
 // and another client can read its outcome.
 func TestTheDeadLeaveNobodyInDoubt(t *testing.T) {
 	c := startCluster(t, layOut(3, 2, 3), bothKeys)

@@ -130,9 +130,9 @@ func (k *keeper) tellAll(run context.Context, now wire.Time, v *gossip.View) []d
 	held := make([]directory.Held, len(all))
 	var wg sync.WaitGroup
 	for i, s := range all {
-		news := n.facts.news(v, s.Group)
-		news.Urgent = k.repairs[s.Group].successor != ""
-		news.Leader = cmp.Or(k.repairs[s.Group].successor, k.host.Leader(now, &v.Directory, news.Shard))
+		news := n.facts.news(v, s.Shard)
+		news.Urgent = k.repairs[s.Shard].successor != ""
+		news.Leader = cmp.Or(k.repairs[s.Shard].successor, k.host.Leader(now, &v.Directory, news.Shard))
 		wg.Go(func() {
 			held[i], _ = ask(ctx, s, func(r *replica.Replica) directory.Held {
 				engineOf(r).SetLimits(limits.KeepBytes, limits.PinBytes, history)
@@ -155,7 +155,7 @@ func (k *keeper) tellAll(run context.Context, now wire.Time, v *gossip.View) []d
 func (k *keeper) addFailed(held []directory.Held) []directory.Held {
 	for id, f := range k.failed {
 		if left := f.action == directory.Delete; left || k.n.keeps(id) {
-			held = append(held, directory.Held{Shard: wire.GroupID(id), Left: left, Stopped: !left})
+			held = append(held, directory.Held{Shard: wire.ShardID(id), Left: left, Stopped: !left})
 		}
 	}
 	return held

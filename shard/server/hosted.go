@@ -23,8 +23,8 @@ import (
 
 // hosted is one replica of the node.
 type hosted struct {
-	// Group is the shard. The replica's number among the members can change, see [Node.place].
-	Group topology.ID
+	// Shard is the shard. The replica's number among the members can change, see [Node.place].
+	Shard topology.ID
 	disk  replica.Disk
 	// journal is nil while the data is only in memory.
 	journal *journal.Journal
@@ -112,7 +112,7 @@ func (h *hostedSet) all() []*hosted {
 // find returns the replica of a shard, or nil.
 func (h *hostedSet) find(id topology.ID) *hosted {
 	for _, s := range h.all() {
-		if s.Group == id {
+		if s.Shard == id {
 			return s
 		}
 	}
@@ -121,7 +121,7 @@ func (h *hostedSet) find(id topology.ID) *hosted {
 
 func (h *hostedSet) add(s *hosted) {
 	list := append(slices.Clone(h.all()), s)
-	slices.SortFunc(list, func(a, b *hosted) int { return cmp.Compare(a.Group, b.Group) })
+	slices.SortFunc(list, func(a, b *hosted) int { return cmp.Compare(a.Shard, b.Shard) })
 	h.list.Store(&list)
 }
 
@@ -139,7 +139,7 @@ func (h *hostedSet) end(s *hosted, problems *health.Reported) {
 		<-s.done
 	}
 	for _, p := range problems.Open() {
-		if p.Shard != nil && *p.Shard == s.Group && p.Cause != admin.CauseStuck && p.Cause != admin.CauseDamaged {
+		if p.Shard != nil && *p.Shard == s.Shard && p.Cause != admin.CauseStuck && p.Cause != admin.CauseDamaged {
 			problems.Remove(p)
 		}
 	}
@@ -147,7 +147,7 @@ func (h *hostedSet) end(s *hosted, problems *health.Reported) {
 
 // newHosted returns a replica that has not started.
 func (n *Node) newHosted(id topology.ID) *hosted {
-	return &hosted{Group: id, disk: n.disk(id), done: make(chan struct{}), wakeKeeper: n.facts.renewed}
+	return &hosted{Shard: id, disk: n.disk(id), done: make(chan struct{}), wakeKeeper: n.facts.renewed}
 }
 
 // hostFirst lists the replicas with which the node starts: those of which it has a promise, and
@@ -155,7 +155,7 @@ func (n *Node) newHosted(id topology.ID) *hosted {
 func (n *Node) hostFirst() {
 	var held []directory.Held
 	for _, id := range n.keptShards() {
-		held = append(held, directory.Held{Shard: wire.GroupID(id), Stopped: true})
+		held = append(held, directory.Held{Shard: wire.ShardID(id), Stopped: true})
 	}
 	var list []*hosted
 	for _, duty := range (&directory.Host{Name: n.cfg.Name}).Duties(0, &n.view().Directory, held) {
@@ -207,8 +207,8 @@ func (n *Node) place(id topology.ID) topology.ReplicaRef {
 func (n *Node) ReplicaNumbers() map[topology.ID]uint16 {
 	numbers := map[topology.ID]uint16{}
 	for _, s := range n.hosted.all() {
-		if r := n.place(s.Group).Replica; r < topology.MaxReplicas {
-			numbers[s.Group] = r
+		if r := n.place(s.Shard).Replica; r < topology.MaxReplicas {
+			numbers[s.Shard] = r
 		}
 	}
 	return numbers

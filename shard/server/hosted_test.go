@@ -11,9 +11,9 @@ import (
 // when it has just learned that the cluster has fewer shards.
 func TestAShardThatOnlyTheConfigurationHas(t *testing.T) {
 	n := &Node{cfg: Config{Name: "n0"}}
-	n.facts.latest.Store(&gossip.View{Topology: topology.Topology{Groups: []topology.Group{{Members: []string{"n0"}}}}})
-	n.hosted.add(&hosted{Group: 0})
-	n.hosted.add(&hosted{Group: 1})
+	n.facts.latest.Store(&gossip.View{Topology: topology.Topology{Groups: []topology.Shard{{Members: []string{"n0"}}}}})
+	n.hosted.add(&hosted{Shard: 0})
+	n.hosted.add(&hosted{Shard: 1})
 	members, learners, _ := n.askMembers(t.Context())
 	if len(members) != 1 || len(learners) != 0 || len(n.ReplicaNumbers()) != 1 {
 		t.Errorf("%d members, learners %v, numbers %v", len(members), learners, n.ReplicaNumbers())

@@ -70,7 +70,7 @@ func TestOtherCausesOfAForeignPromise(t *testing.T) {
 	c := servedOnce(t, top)
 
 	cfg := c.config("n0")
-	cfg.Topology.Groups = []topology.Group{{Members: []string{"n1", "n0", "n2"}}}
+	cfg.Topology.Groups = []topology.Shard{{Members: []string{"n1", "n0", "n2"}}}
 	refused(t, "another placement", cfg, paxos.ErrOtherLayout, "placement", "their order")
 
 	cfg = c.config("n0")

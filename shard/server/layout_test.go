@@ -23,12 +23,12 @@ var otherLayouts = map[string]func(*topology.Topology){
 		t.Groups = topology.Place(t.Nodes, 6, 3)
 	},
 	"members in another order": func(t *topology.Topology) {
-		t.Groups = append([]topology.Group(nil), t.Groups...)
-		t.Groups[1] = topology.Group{Members: []string{"n2", "n1", "n0"}}
+		t.Groups = append([]topology.Shard(nil), t.Groups...)
+		t.Groups[1] = topology.Shard{Members: []string{"n2", "n1", "n0"}}
 	},
 	"fewer replicas": func(t *topology.Topology) {
-		t.Groups = append([]topology.Group(nil), t.Groups...)
-		t.Groups[3] = topology.Group{Members: []string{"n2"}}
+		t.Groups = append([]topology.Shard(nil), t.Groups...)
+		t.Groups[3] = topology.Shard{Members: []string{"n2"}}
 	},
 }
 
@@ -43,10 +43,10 @@ func (c *cluster) startAs(name string, t topology.Topology, log *logbook) error 
 	return err
 }
 
-// If two nodes with different layouts cooperated, a key could have two owners. They form no group
+// If two nodes with different layouts cooperated, a key could have two owners. They form no shard
 // together. Both log the name of the other one and count its messages. When the file is corrected,
 // the cluster forms.
-func TestLayoutsThatDisagreeFormNoGroup(t *testing.T) {
+func TestLayoutsThatDisagreeFormNoShard(t *testing.T) {
 	t.Parallel()
 	for name, change := range otherLayouts {
 		t.Run(name, func(t *testing.T) {
@@ -120,7 +120,7 @@ func TestALayoutIsKept(t *testing.T) {
 }
 
 // Without the file of the directory, as after an upgrade, the promises check the layout.
-func TestAGroupOfOneKeepsItsLayout(t *testing.T) {
+func TestAShardOfOneKeepsItsLayout(t *testing.T) {
 	top := layOut(1, 1, 1)
 	c := servedOnce(t, top)
 	other := top

@@ -135,7 +135,7 @@ func backupLacks(dataDir, journalDir string, checkpoint time.Time) bool {
 
 // prepareEarly reports whether a replica needs an early checkpoint now, and prepares its journal.
 func (j *journals) prepareEarly(run context.Context, s *hosted) (due bool) {
-	l, dir := &s.leftovers, JournalDir(j.cfg.DataDir, s.Group)
+	l, dir := &s.leftovers, JournalDir(j.cfg.DataDir, s.Shard)
 	if !l.review(time.Now(), func() int64 { return diskBytes(dir) }) {
 		return false
 	}
@@ -143,7 +143,7 @@ func (j *journals) prepareEarly(run context.Context, s *hosted) (due bool) {
 	l.awaitsBackup = backupLacks(j.cfg.DataDir, dir, s.journal.Stats().Checkpoint.Time)
 	if l.awaitsBackup {
 		if !logged {
-			j.cfg.Log.Info("deleted data stays on the disk until the next backup of this node has saved the journal", "shard", uint32(s.Group))
+			j.cfg.Log.Info("deleted data stays on the disk until the next backup of this node has saved the journal", "shard", uint32(s.Shard))
 		}
 		return false
 	}

@@ -35,7 +35,7 @@ func (n *Node) loadReplicas(run context.Context) error {
 	var saved int64
 	for _, s := range replicas {
 		if err := prepareLoad(n, s); err != nil {
-			return fmt.Errorf("shard %d: %w", s.Group, err)
+			return fmt.Errorf("shard %d: %w", s.Shard, err)
 		}
 		saved += s.load.saved
 	}
@@ -55,7 +55,7 @@ func (n *Node) loadReplicas(run context.Context) error {
 		}
 		all.Go(func() {
 			if err := n.startReplica(run, s); err != nil && !errors.Is(err, context.Canceled) {
-				errs[i] = fmt.Errorf("shard %d: %w", s.Group, err)
+				errs[i] = fmt.Errorf("shard %d: %w", s.Shard, err)
 				n.stop()
 			}
 			<-turns
@@ -70,7 +70,7 @@ func (n *Node) loadReplicas(run context.Context) error {
 // prepareLoad measures the saved data of a replica. If there is any, it finds the faults that would
 // otherwise show only after this load, or after those of other replicas.
 func prepareLoad(n *Node, s *hosted) error {
-	dir := JournalDir(n.cfg.DataDir, s.Group)
+	dir := JournalDir(n.cfg.DataDir, s.Shard)
 	s.load.begin(dir)
 	if n.cfg.Durability != Memory {
 		s.load.saved = max(journal.CheckpointBytes(dir), journal.SegmentBytes(dir))
@@ -81,19 +81,19 @@ func prepareLoad(n *Node, s *hosted) error {
 	if sizes := journal.CheckpointSizes(dir); len(sizes) > 1 {
 		s.leftovers.older = sizes[0]
 	}
-	conn, err := n.listen(n.replicaAddr(n.cfg.Name, s.Group))
+	conn, err := n.listen(n.replicaAddr(n.cfg.Name, s.Shard))
 	if err != nil {
 		return err
 	}
 	_ = conn.Close() // nothing was sent
-	news := n.facts.news(n.view(), s.Group)
+	news := n.facts.news(n.view(), s.Shard)
 	first := news.First()
 	first.Founding = n.founding.Load()
 	promise, err := replica.Recall(s.disk, first)
 	if err != nil {
 		return err
 	}
-	return journal.Check(dir, journal.Owner{Cluster: promise.Cluster, Founding: promise.Founding, Group: promise.Group, Replica: journal.AnyReplica})
+	return journal.Check(dir, journal.Owner{Cluster: promise.Cluster, Founding: promise.Founding, Shard: promise.Group, Replica: journal.AnyReplica})
 }
 
 // addReplica starts a replica without data on a node that runs.
@@ -143,9 +143,9 @@ func (h *hostedSet) expected(d *directory.Directory, node string) []*hosted {
 	all := slices.Clone(h.all())
 	for _, shard := range d.Shards {
 		id := topology.ID(shard.ID)
-		i, listed := slices.BinarySearchFunc(all, id, func(s *hosted, id topology.ID) int { return cmp.Compare(s.Group, id) })
+		i, listed := slices.BinarySearchFunc(all, id, func(s *hosted, id topology.ID) int { return cmp.Compare(s.Shard, id) })
 		if !listed && !d.Slots.Removed(shard.ID) && slices.Contains(shard.Members, node) {
-			all = slices.Insert(all, i, &hosted{Group: id})
+			all = slices.Insert(all, i, &hosted{Shard: id})
 		}
 	}
 	return all

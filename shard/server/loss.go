@@ -56,7 +56,7 @@ func (n *Node) Losses(ctx context.Context) (all []admin.Loss, err error) {
 		case errors.Is(askErr, paxos.ErrNotLost):
 			loss.Blocked = strings.TrimPrefix(askErr.Error(), paxos.ErrNotLost.Error()+": ")
 		case askErr != nil:
-			err = errors.Join(err, fmt.Errorf("shard %d: %w", s.Group, askErr))
+			err = errors.Join(err, fmt.Errorf("shard %d: %w", s.Shard, askErr))
 			continue
 		}
 		if lost {
@@ -117,17 +117,17 @@ func copyOf(node string) string {
 
 // notHere tells where to ask instead.
 func (n *Node) notHere(id topology.ID) error {
-	groups := n.topology().Groups
-	if int64(id) >= int64(len(groups)) {
-		return fmt.Errorf("shard %d: %w: the cluster has the shards 0 to %d", id, admin.ErrNotHere, len(groups)-1)
+	shards := n.topology().Groups
+	if int64(id) >= int64(len(shards)) {
+		return fmt.Errorf("shard %d: %w: the cluster has the shards 0 to %d", id, admin.ErrNotHere, len(shards)-1)
 	}
-	if len(groups[id].Members) == 0 {
+	if len(shards[id].Members) == 0 {
 		return fmt.Errorf("shard %d: %w: it was removed, and other shards have its keys", id, admin.ErrNotHere)
 	}
-	if slices.Contains(groups[id].Members, n.cfg.Name) {
+	if slices.Contains(shards[id].Members, n.cfg.Name) {
 		return fmt.Errorf("shard %d: %w", id, health.ErrNotStarted)
 	}
-	return fmt.Errorf("shard %d: %w: ask %s", id, admin.ErrNotHere, strings.Join(groups[id].Members, ", "))
+	return fmt.Errorf("shard %d: %w: ask %s", id, admin.ErrNotHere, strings.Join(shards[id].Members, ", "))
 }
 
 // askLoss asks a replica whether its shard is lost, and what is left of it. If the loss can be
@@ -141,7 +141,7 @@ func (n *Node) askLoss(ctx context.Context, s *hosted, decide func(*multipaxos.E
 	running := n.discovery.Load().runningPeers()
 	a, err := ask(ctx, s, func(r *replica.Replica) (a answer) {
 		e := engineOf(r)
-		a.loss, a.lost = admin.Loss{Shard: s.Group, MaySplit: len(n.Shards()) > 1}, e.State().Lost
+		a.loss, a.lost = admin.Loss{Shard: s.Shard, MaySplit: len(n.Shards()) > 1}, e.State().Lost
 		best, notLost := e.BestCopy()
 		change := e.Change()
 		switch waited := s.change.since(time.Now(), &change); {
@@ -149,7 +149,7 @@ func (n *Node) askLoss(ctx context.Context, s *hosted, decide func(*multipaxos.E
 			take(&a.loss, &best, e.Membership().Names)
 			a.loss.MayUndoRevocations = a.loss.From != "" && n.cfg.Encryption != wire.EncryptionOff
 		case change.Waits == paxos.WaitsForEntry && waited > entryPatience:
-			a.loss, a.lost = admin.Loss{Shard: s.Group, Unentered: strings.Join(change.Nodes, ", ")}, true
+			a.loss, a.lost = admin.Loss{Shard: s.Shard, Unentered: strings.Join(change.Nodes, ", ")}, true
 		default:
 			a.err = notLost
 			a.loss.Starting = startingMembers(e, running)
@@ -160,7 +160,7 @@ func (n *Node) askLoss(ctx context.Context, s *hosted, decide func(*multipaxos.E
 		return a
 	})
 	if err != nil {
-		return admin.Loss{Shard: s.Group}, false, err
+		return admin.Loss{Shard: s.Shard}, false, err
 	}
 	return a.loss, a.lost, a.err
 }
@@ -257,7 +257,7 @@ func (r *reporter) logLosses(replicas []health.Replica) {
 			if r.cfg.Durability == Async {
 				text += ". After a power cut these are at most those of the last " + r.cfg.LossWindow.String() + " before it"
 			}
-			r.cfg.Log.Error(text, "shard", uint32(s.Group), "generation", seen.Epoch.Generation())
+			r.cfg.Log.Error(text, "shard", uint32(s.Shard), "generation", seen.Epoch.Generation())
 		}
 	}
 }

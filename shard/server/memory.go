@@ -103,7 +103,7 @@ func (n *Node) divideMemory() {
 
 // plannedReplicas returns how many replicas a node has when the plan is carried out.
 func plannedReplicas(d *directory.Directory, node string) (replicas int) {
-	for id := range wire.GroupID(max(len(d.Shards), len(d.Plan.Members))) {
+	for id := range wire.ShardID(max(len(d.Shards), len(d.Plan.Members))) {
 		if !d.Slots.Removed(id) && slices.Contains(d.Wanted(id), node) {
 			replicas++
 		}

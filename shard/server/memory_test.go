@@ -11,11 +11,11 @@ import (
 // The logs of all replicas of a node together stay below a limit, unless each has only the minimum.
 func TestNodesShareTheirLogs(t *testing.T) {
 	const nodeLogBytes, minLogBytes = 24 << 20, 1 << 20
-	for _, groups := range []int{1, 3, 12, 24, 100} {
-		n := Node{cfg: Config{Limits: paxos.DefaultLimits()}, memory: process.NewMemory(0, groups)}
+	for _, shards := range []int{1, 3, 12, 24, 100} {
+		n := Node{cfg: Config{Limits: paxos.DefaultLimits()}, memory: process.NewMemory(0, shards)}
 		keep := n.limits().KeepBytes
-		if keep > paxos.DefaultLimits().KeepBytes || keep < minLogBytes || keep*groups > max(nodeLogBytes, groups*minLogBytes) {
-			t.Errorf("%d groups keep %d bytes each", groups, keep)
+		if keep > paxos.DefaultLimits().KeepBytes || keep < minLogBytes || keep*shards > max(nodeLogBytes, shards*minLogBytes) {
+			t.Errorf("%d groups keep %d bytes each", shards, keep)
 		}
 	}
 	few := Node{cfg: Config{Limits: paxos.Limits{KeepBytes: 1 << 16}}, memory: process.NewMemory(0, 1)}

@@ -25,7 +25,7 @@ func (s *nameService) lookUp(_ context.Context, host string) (netip.Addr, error)
 	return s.ip, nil
 }
 
-// named is a cluster of one group whose configuration names its hosts.
+// named is a cluster of one shard whose configuration names its hosts.
 func named(t *testing.T, nodes int) (*cluster, *nameService) {
 	top := layOut(nodes, 1, nodes)
 	s := &nameService{ip: netip.MustParseAddr(top.Nodes[0].Host)}

@@ -286,8 +286,8 @@ func (n *Node) startReplicas(run context.Context) error {
 // members returns the names of a shard's nodes. There are none if the shard is removed, or if only
 // the configuration has it, and the node has just taken the layout of the cluster.
 func (n *Node) members(g topology.ID) []string {
-	if groups := n.topology().Groups; int64(g) < int64(len(groups)) {
-		return groups[g].Members
+	if shards := n.topology().Groups; int64(g) < int64(len(shards)) {
+		return shards[g].Members
 	}
 	return nil
 }

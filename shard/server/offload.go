@@ -130,7 +130,7 @@ func (o *offloads) ofReplica(s *hosted, cfg replica.Config) (replica.Offload, er
 	if o.device.Load() == nil {
 		return replica.UserSpace{}, nil
 	}
-	d, err := o.useDevice(gossip.ReplicaAt(o.self, s.Group), nil, false)
+	d, err := o.useDevice(gossip.ReplicaAt(o.self, s.Shard), nil, false)
 	if err == nil {
 		if s.offload, err = offload.Open(d, cfg); err == nil {
 			return s.offload, nil
@@ -141,7 +141,7 @@ func (o *offloads) ofReplica(s *hosted, cfg replica.Config) (replica.Offload, er
 		return nil, fmt.Errorf("%w: %w", offload.ErrUnavailable, err)
 	}
 	s.noOffload = err
-	o.cfg.Log.Warn("the replica works without offloads", "shard", uint32(s.Group), "why", err)
+	o.cfg.Log.Warn("the replica works without offloads", "shard", uint32(s.Shard), "why", err)
 	return replica.UserSpace{}, nil
 }
 
@@ -217,7 +217,7 @@ func (s *hosted) closeOffload(log *slog.Logger, keep bool) {
 		return
 	}
 	if err := s.offload.Close(keep); err != nil {
-		log.Error("the replica's kernel slot could not be removed; it ends with the process", "shard", uint32(s.Group), "error", err)
+		log.Error("the replica's kernel slot could not be removed; it ends with the process", "shard", uint32(s.Shard), "error", err)
 	}
 }
 
@@ -296,15 +296,15 @@ func (n *Node) switchOffloads(ctx context.Context, id *topology.ID, change func(
 	ctx, cancel := context.WithTimeout(ctx, switchTime)
 	defer cancel()
 	for _, s := range n.hosted.all() {
-		if id != nil && s.Group != *id {
+		if id != nil && s.Shard != *id {
 			continue
 		}
 		found = true
 		wanted, err := offload.Switch(ctx, s.do, change)
 		if err != nil {
-			return fmt.Errorf("shard %d: %w", s.Group, err)
+			return fmt.Errorf("shard %d: %w", s.Shard, err)
 		}
-		n.cfg.Log.Info("the offloads were switched", "shard", uint32(s.Group), "offloads", wanted)
+		n.cfg.Log.Info("the offloads were switched", "shard", uint32(s.Shard), "offloads", wanted)
 	}
 	if !found && id != nil {
 		return n.notHere(*id)

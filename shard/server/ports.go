@@ -74,8 +74,8 @@ func (b *blockedPorts) forget(v *gossip.View, replicas []*hosted) {
 			return false // keys may move there
 		}
 		return !slices.ContainsFunc(replicas, func(s *hosted) bool {
-			partners := slices.Concat(v.Topology.Groups[s.Group].Members, v.Directory.Wanted(wire.GroupID(s.Group)))
-			return slices.ContainsFunc(partners, func(name string) bool { return gossip.ReplicaAt(v.Bases[name], s.Group) == port })
+			partners := slices.Concat(v.Topology.Groups[s.Shard].Members, v.Directory.Wanted(wire.ShardID(s.Shard)))
+			return slices.ContainsFunc(partners, func(name string) bool { return gossip.ReplicaAt(v.Bases[name], s.Shard) == port })
 		})
 	}
 	for node, ports := range b.of {

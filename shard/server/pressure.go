@@ -58,7 +58,7 @@ func (s *hosted) runLoop(run context.Context, log *slog.Logger) error {
 	if !errors.Is(err, replica.ErrReload) {
 		return err
 	}
-	log.Info("the replica loads its data from the disk again, because the copy for which it made room has not arrived", "shard", uint32(s.Group))
+	log.Info("the replica loads its data from the disk again, because the copy for which it made room has not arrived", "shard", uint32(s.Shard))
 	s.reloads.Store(true)
 	wait.Wake(s.wakeKeeper)
 	return nil
@@ -69,7 +69,7 @@ func (k *keeper) endReloading() (ended []topology.ID) {
 	for _, s := range k.n.hosted.all() {
 		if s.reloads.Load() {
 			k.n.hosted.end(s, &k.n.problems)
-			ended = append(ended, s.Group)
+			ended = append(ended, s.Shard)
 		}
 	}
 	return ended

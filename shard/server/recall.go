@@ -199,7 +199,7 @@ type keptLayout struct {
 
 // add notes the promise that the node has found for one of its replicas.
 func (k *keptLayout) add(place topology.ReplicaRef, p *paxos.Promise, configured uint64) {
-	if p.Cluster != wire.ClusterID(k.top.Cluster) || p.Group != wire.GroupID(place.Group) {
+	if p.Cluster != wire.ClusterID(k.top.Cluster) || p.Group != wire.ShardID(place.Group) {
 		return // the replica refuses it
 	}
 	changed := uint16(p.Formation.Epoch) != 0 // the members are no longer those of the layout

@@ -29,7 +29,7 @@ import (
 // port stays closed until that is loaded, so that it refuses what nobody would answer.
 func (n *Node) startReplica(run context.Context, s *hosted) (err error) {
 	var conn transport.Conn
-	addr := n.replicaAddr(n.cfg.Name, s.Group)
+	addr := n.replicaAddr(n.cfg.Name, s.Shard)
 	if s.load.saved == 0 {
 		conn, err = n.listen(addr)
 		if err != nil {
@@ -58,7 +58,7 @@ func (n *Node) startReplica(run context.Context, s *hosted) (err error) {
 		n.journals.close(s)
 		if s.err != nil {
 			// The whole node stops, so that the operator or the service manager notices.
-			n.cfg.Log.Error("a replica has failed, and the node stops", "shard", uint32(s.Group), "error", s.err)
+			n.cfg.Log.Error("a replica has failed, and the node stops", "shard", uint32(s.Shard), "error", s.err)
 			n.stop()
 		}
 	})
@@ -67,7 +67,7 @@ func (n *Node) startReplica(run context.Context, s *hosted) (err error) {
 
 // newReplica begins a new incarnation of a replica.
 func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64) (limit int64)) (*replica.Replica, error) {
-	id, v := s.Group, n.view()
+	id, v := s.Shard, n.view()
 	news := n.facts.news(v, id)
 	first := news.First()
 	first.Founding = n.founding.Load() // the directory may not be on disk
@@ -136,7 +136,7 @@ func (n *Node) membersChanged(id topology.ID, last *paxos.Membership, m paxos.Me
 		n.cfg.Log.Info("the members have changed", "shard", uint32(id), "members", strings.Join(m.Names, ","), "replica", int(m.Self))
 	}
 	if *last = m; m.Publish {
-		n.facts.publish(hosting.Members(wire.GroupID(id), m))
+		n.facts.publish(hosting.Members(wire.ShardID(id), m))
 	}
 }
 
@@ -183,7 +183,7 @@ func (n *Node) clockSet(by wire.Duration) {
 // state.
 func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int64) (limit int64),
 	saved *paxos.SavedState, state *multipaxos.Saved) (*multipaxos.Engine, error) {
-	id, seed, v := s.Group, drawNumber(), n.view()
+	id, seed, v := s.Shard, drawNumber(), n.view()
 	cfg := paxos.Config{
 		Timing: n.cfg.Timing, Limits: n.limits(), Saved: saved, Rand: rand.New(rand.NewSource(int64(seed))),
 		Journal: n.cfg.Durability != Memory, AwaitSync: n.cfg.Durability == Sync, HoldsReplies: true, ColdStart: n.cfg.coldStart(s.journal),
@@ -209,7 +209,7 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 	}
 	n.cfg.Log.Info(message, append(about, "incarnation", promise.Incarnation, "generation", promise.Formation.Epoch.Generation())...)
 	engine := multipaxos.Resume(core, state, leader.Config{
-		Replicas:     func(g wire.GroupID) int { return n.topology().Replicas(topology.ID(g)) },
+		Replicas:     func(g wire.ShardID) int { return n.topology().Replicas(topology.ID(g)) },
 		Rand:         randv2.New(randv2.NewPCG(seed, 0)),
 		RecoverAfter: wire.Duration(n.cfg.RecoverAfter), SessionTimeout: wire.Duration(n.cfg.SessionTimeout), History: n.cfg.history(),
 		Directory: func() *directory.Directory { return &n.view().Directory }, Publish: n.facts.publish,
@@ -231,7 +231,7 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 
 // shardConfig returns the configuration of a replica's state.
 func (n *Node) shardConfig(id topology.ID) participant.Config {
-	return participant.Config{Group: wire.GroupID(id), Map: n.view().Directory.Map, HistoryBytes: n.historyBytes()}
+	return participant.Config{Shard: wire.ShardID(id), Map: n.view().Directory.Map, HistoryBytes: n.historyBytes()}
 }
 
 // deleteReplica ends a replica that its shard no longer needs, and deletes what it has stored. It
@@ -242,7 +242,7 @@ func (n *Node) shardConfig(id topology.ID) participant.Config {
 // and a later replica of the shard could take it for its own.
 func (n *Node) deleteReplica(s *hosted) error {
 	n.hosted.end(s, &n.problems)
-	n.Solved(admin.Problem{Cause: admin.CauseDamaged, Shard: new(s.Group)})
+	n.Solved(admin.Problem{Cause: admin.CauseDamaged, Shard: new(s.Shard)})
 	if err := n.data.away(); err != nil {
 		return err
 	}
@@ -258,6 +258,6 @@ func (n *Node) deleteReplica(s *hosted) error {
 	if file, ok := s.disk.(*replica.PromiseFile); ok && n.data != nil {
 		n.data.dir.Forget(filepath.Base(file.Path))
 	}
-	n.cfg.Log.Info("the replica is deleted, because the shard no longer needs it", "shard", uint32(s.Group))
+	n.cfg.Log.Info("the replica is deleted, because the shard no longer needs it", "shard", uint32(s.Shard))
 	return nil
 }

@@ -22,9 +22,9 @@ func TestMain(m *testing.M) {
 
 // The two layouts for which the placement is made.
 func TestClustersServeAllShards(t *testing.T) {
-	for _, c := range []struct{ nodes, groups int }{{3, 4}, {5, 6}} {
-		t.Run(fmt.Sprintf("%d nodes, %d groups of 3", c.nodes, c.groups), func(t *testing.T) {
-			layout := layOut(c.nodes, c.groups, 3)
+	for _, c := range []struct{ nodes, shards int }{{3, 4}, {5, 6}} {
+		t.Run(fmt.Sprintf("%d nodes, %d groups of 3", c.nodes, c.shards), func(t *testing.T) {
+			layout := layOut(c.nodes, c.shards, 3)
 			cluster := newCalmCluster(t, layout)
 			cluster.startAll()
 			firstLeadersAreSpread(t, cluster)

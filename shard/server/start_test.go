@@ -154,7 +154,7 @@ func (d *fullDisk) Save(p paxos.Promise) error {
 }
 
 // Replicas whose disks save no promise stay alive with their data, report that, and go on when the
-// disks work again. Here all replicas of a group have to elect a leader while all disks are full.
+// disks work again. Here all replicas of a shard have to elect a leader while all disks are full.
 func TestFullDisksTakeNobodyDown(t *testing.T) {
 	t.Parallel()
 	top := layOut(3, 1, 3)

@@ -205,7 +205,7 @@ func (n *Node) askAll(ctx context.Context) []report {
 		wg.Go(func() {
 			seen, err := s.report(ctx, n.view().Directory.SlotsPlanned)
 			if err != nil {
-				seen.Err, seen.ReplicaRef, seen.Members = errors.Join(err, s.failure()), n.place(s.Group), n.members(s.Group)
+				seen.Err, seen.ReplicaRef, seen.Members = errors.Join(err, s.failure()), n.place(s.Shard), n.members(s.Shard)
 				seen.Load = s.load.describe()
 			} else {
 				seen.Transport = s.loop.Load().Transport()
@@ -242,7 +242,7 @@ func (s *hosted) state(r *replica.Replica, slotsPlanned bool) report {
 	if r.Left() {
 		change = paxos.Change{Waits: paxos.WaitsForRelease}
 	}
-	out.ReplicaRef, out.Members = topology.ReplicaRef{Group: s.Group, Replica: uint16(members.Self)}, members.Names
+	out.ReplicaRef, out.Members = topology.ReplicaRef{Group: s.Shard, Replica: uint16(members.Self)}, members.Names
 	out.Change.For = wire.Duration(s.change.since(time.Now(), &change))
 	out.Slots = e.Slots()
 	if p := e.Participant(); slotsPlanned && !p.Ownership().Removed && p.Ownership().Generation < p.Generation() {
@@ -280,7 +280,7 @@ func (n *Node) askMembers(ctx context.Context) (members []health.Replica, learne
 				problems = append(problems, p)
 			}
 		default:
-			r.Change, r.Unused = n.describeStep(r, c), n.view().Directory.Unused(wire.GroupID(r.Group))
+			r.Change, r.Unused = n.describeStep(r, c), n.view().Directory.Unused(wire.ShardID(r.Group))
 			members = append(members, *r)
 		}
 	}
@@ -304,7 +304,7 @@ func (h *hostedSet) learnerFailure(r *health.Replica, dataDir string) error {
 // describeStep returns the change of a member's shard. It lasts until the wanted members are
 // published.
 func (n *Node) describeStep(r *health.Replica, c *paxos.Change) status.Change {
-	d, id := &n.view().Directory, wire.GroupID(r.Group)
+	d, id := &n.view().Directory, wire.ShardID(r.Group)
 	if c.Waits == paxos.WaitsForNothing && directory.SameMembers(d.Shard(id).Members, d.Wanted(id)) {
 		return status.Change{}
 	}

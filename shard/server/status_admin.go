@@ -87,7 +87,7 @@ func (r *reporter) describeReplica(v *gossip.View, s *health.Replica, decide str
 	out.Generation, out.View, out.Incarnation = uint32(s.Epoch.Generation()), uint64(s.Promised-s.Epoch.First()), uint32(s.Incarnation)
 	out.Members, out.Configuration = s.Members, uint32(s.Epoch.Configuration())
 	out.Change = admin.ChangeStatus{Wanted: s.Change.Wanted, Waits: string(s.Change.Waits), Nodes: s.Change.Nodes}
-	out.Slots = describeSlots(&v.Directory, wire.GroupID(s.Group), &s.Slots)
+	out.Slots = describeSlots(&v.Directory, wire.ShardID(s.Group), &s.Slots)
 	out.FeatureLevel = uint32(max(s.Level, s.UnknownLevel))
 	out.Leads, out.Serving, out.Led, out.Lost = s.Role.Leads, s.Role.Serving, s.Presence.Led, s.Lost
 	out.Copying = s.Presence.Copy.Active
@@ -131,7 +131,7 @@ func (r *reporter) shownHash(hash uint64) string {
 }
 
 // describeSlots is [summarizeMove] for the admin endpoint.
-func describeSlots(d *directory.Directory, id wire.GroupID, p *slots.Progress) admin.SlotsStatus {
+func describeSlots(d *directory.Directory, id wire.ShardID, p *slots.Progress) admin.SlotsStatus {
 	out := admin.SlotsStatus{
 		Owned: p.Owned, Awaited: d.Awaited(id).Count(), Foreign: p.Foreign, Step: string(p.Step), Waits: p.Waits,
 		Finished: p.Finished, Cancelled: p.Cancelled, Restarted: p.Restarted, Sent: p.Sent,

@@ -102,7 +102,7 @@ func (r *reporter) summarizeSlots(out *status.Node, d *directory.Directory) {
 		return
 	}
 	for g, final := range d.FinalSlots() {
-		id := wire.GroupID(g)
+		id := wire.ShardID(g)
 		out.Shares = append(out.Shares, status.Share{Owned: d.SlotsOf(id).Slots.Count(), Wanted: final.Count(), Awaited: d.Awaited(id).Count(), Unused: d.Unused(id)})
 	}
 }

@@ -87,7 +87,7 @@ func (n *Node) missing(ctx context.Context, decided bool) string {
 		if len(names) > 0 {
 			slices.Sort(names)
 			nodes := strings.Join(names, ", ")
-			byNodes[nodes] = append(byNodes[nodes], fmt.Sprint(uint32(s.Group)))
+			byNodes[nodes] = append(byNodes[nodes], fmt.Sprint(uint32(s.Shard)))
 		}
 	}
 	var all []string

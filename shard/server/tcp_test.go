@@ -18,7 +18,7 @@ func TestBlockedPortsOfANodeAreOneProblem(t *testing.T) {
 	first, second, other := netip.MustParseAddrPort("10.0.0.2:7001"), netip.MustParseAddrPort("10.0.0.2:7002"), netip.MustParseAddrPort("10.0.0.3:7001")
 	n := newNode(Config{}, nil)
 	n.facts.latest.Store(&gossip.View{
-		Topology: topology.Topology{Groups: []topology.Group{{Members: []string{"n1", "n2"}}, {Members: []string{"n1"}}}},
+		Topology: topology.Topology{Groups: []topology.Shard{{Members: []string{"n1", "n2"}}, {Members: []string{"n1"}}}},
 		Bases:    map[string]netip.AddrPort{"n1": netip.AddrPortFrom(first.Addr(), 7000), "n2": netip.AddrPortFrom(other.Addr(), 7000)},
 	})
 	expect := func(members ...string) []admin.Problem {

@@ -45,7 +45,7 @@ type modelShard struct {
 }
 
 // step applies some commits, and returns the settled time.
-func (s *modelShard) step(r *rand.Rand, id wire.GroupID) txn.Timestamp {
+func (s *modelShard) step(r *rand.Rand, id wire.ShardID) txn.Timestamp {
 	for n := r.IntN(40); n > 0 && len(s.pending) > 0; n-- {
 		i := r.IntN(min(len(s.pending), 20))
 		for _, c := range s.pending[i] {
@@ -83,7 +83,7 @@ func TestWatchesGetEachCommitOnceWholeAndInOrder(t *testing.T) {
 		shards, ids := make([]modelShard, 1+seed%3), []watch.Shard(nil)
 		commits, selected := randomCommits(r, len(shards)), txn.Selection{Prefix: []byte("a")}
 		for i := range shards {
-			shards[i], ids = modelShard{New(1 << 30), slices.Clone(commits)}, append(ids, watch.Shard{Group: wire.GroupID(i)})
+			shards[i], ids = modelShard{New(1 << 30), slices.Clone(commits)}, append(ids, watch.Shard{ID: wire.ShardID(i)})
 			shards[i].SetWatched()
 		}
 		var got, want [][]txn.Change
@@ -95,12 +95,12 @@ func TestWatchesGetEachCommitOnceWholeAndInOrder(t *testing.T) {
 		w := watch.New(1, selected, txn.EndOf(0), ids)
 		for round := 0; w.Settled().Time < 1000 && round < 5000; round++ {
 			for _, q := range w.Requests() {
-				s := &shards[q.Group]
+				s := &shards[q.ID]
 				if r.IntN(20) == 0 {
 					s.History = copyOf(t, s.History, s.limit)
 				}
-				reply, ok := s.Read(&q.WatchRequest, txn.Stamp{}, s.step(r, q.Group))
-				if !ok || r.IntN(4) > 0 && w.Add([]watch.Reply{{Group: q.Group, WatchReply: reply}}) != nil {
+				reply, ok := s.Read(&q.WatchRequest, txn.Stamp{}, s.step(r, q.ID))
+				if !ok || r.IntN(4) > 0 && w.Add([]watch.Reply{{ID: q.ID, WatchReply: reply}}) != nil {
 					t.Fatalf("seed %d: the watch has ended", seed)
 				}
 			}

@@ -8,13 +8,13 @@ import (
 )
 
 // With many clients, requests wait in queues that none of them sees: at the leaders, and for the
-// processors of the clients' hosts. Each client has few requests, so the estimates for one group
+// processors of the clients' hosts. Each client has few requests, so the estimates for one shard
 // and class learn slowly. Whatever it sends because an answer is late makes the queues longer.
 
 // congestionFactor allows for the variation of delays.
 const congestionFactor = 4
 
-// congestion has the times of the last answers of all groups. A loss or a lock delays some answers,
+// congestion has the times of the last answers of all shards. A loss or a lock delays some answers,
 // and overload delays all.
 type congestion struct {
 	took    [4]wire.Duration

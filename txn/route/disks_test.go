@@ -10,8 +10,8 @@ import (
 
 // awaitDisks sends a request whose last answer comes after a time, and returns how often it was
 // repeated. The leader answers a Prepare provisionally, and says why a repeated Commit waits.
-func (g *farGroup) awaitDisks(kind wire.Kind, ms wire.Duration) uint64 {
-	r, before := Request{Kind: kind, Group: g.Group(0), Held: kind == wire.KindCommit}, g.Stats.Resent
+func (g *farShard) awaitDisks(kind wire.Kind, ms wire.Duration) uint64 {
+	r, before := Request{Kind: kind, Shard: g.Shard(0), Held: kind == wire.KindCommit}, g.Stats.Resent
 	g.Send(g.now, &r)
 	for end := g.now.Add(ms * wire.Millisecond); g.now < end; g.now = g.now.Add(wire.Millisecond) {
 		switch {
@@ -34,7 +34,7 @@ func (g *farGroup) awaitDisks(kind wire.Kind, ms wire.Duration) uint64 {
 // while, or too late when they are fast again.
 func repeatedForDisks() string {
 	for _, kind := range []wire.Kind{wire.KindPrepare, wire.KindCommit} {
-		g := newFarGroup(0)
+		g := newFarShard(0)
 		for i := range 20 {
 			if n := g.awaitDisks(kind, 150); n > 0 && i >= 10 {
 				return fmt.Sprintf("%v %d was repeated %d times", kind, i, n)
@@ -57,9 +57,9 @@ func TestRequestsWaitAsLongAsTheDisksTake(t *testing.T) {
 }
 
 func TestASlowLeaderIsStillTold(t *testing.T) {
-	g := newFarGroup(0)
-	g.Group(0).avoid(0)
-	g.TellLeader(g.Group(0), wire.KindResolve, nil)
+	g := newFarShard(0)
+	g.Shard(0).avoid(0)
+	g.TellLeader(g.Shard(0), wire.KindResolve, nil)
 	if sent := *g.sent; len(sent) != 1 || sent[0].To.Replica != 0 {
 		t.Errorf("sent %+v", sent)
 	}

@@ -8,7 +8,7 @@ import (
 // maxGrowth is by how much one late answer can lengthen the wait for the next one.
 const maxGrowth = 4
 
-// latency is how long a group takes to answer one class of requests. A read takes a round trip to
+// latency is how long a shard takes to answer one class of requests. A read takes a round trip to
 // the leader, and a command another one to the followers.
 //
 // Only the average counts. Latencies vary because of queues and locks, which [Sender.repeatAt]
@@ -25,7 +25,7 @@ type latency struct {
 
 func (r *Request) latency() *latency {
 	if r.Held {
-		return &r.Group.held
+		return &r.Shard.held
 	}
 	return &r.progress.latency
 }
@@ -43,7 +43,7 @@ type stopwatch struct {
 func (s *Sender) expected(r *Request) wire.Duration {
 	usual := s.usual(r.latency())
 	if r.Held {
-		return max(usual, s.diskTime(r.Group))
+		return max(usual, s.diskTime(r.Shard))
 	}
 	return usual
 }
@@ -53,17 +53,17 @@ func (s *Sender) usual(l *latency) wire.Duration {
 	return max(min(max(l.estimate.Smoothed(), l.suspected), s.cfg.RetryMax), s.Congestion())
 }
 
-// diskTime returns how long a request may take whose answer waits for the disks of a group. On a
+// diskTime returns how long a request may take whose answer waits for the disks of a shard. On a
 // busy machine that is long, and a copy of each such request would make it busier.
-func (s *Sender) diskTime(g *Group) wire.Duration { return min(2*g.disks.Smoothed(), s.cfg.RetryMax) }
+func (s *Sender) diskTime(g *Shard) wire.Duration { return min(2*g.disks.Smoothed(), s.cfg.RetryMax) }
 
 // measureDisks records the time that an answer took which has waited for disks. Copies do not speed
 // it up, so it does not matter which one is answered.
 func (r *Request) measureDisks(now wire.Time) {
 	// A held answer that is fast waits unnoticed.
-	if took := now.Sub(r.begun); r.awaitsDisks || r.Held && took < r.Group.disks.Smoothed() {
+	if took := now.Sub(r.begun); r.awaitsDisks || r.Held && took < r.Shard.disks.Smoothed() {
 		r.awaitsDisks = false
-		r.Group.disks.Add(min(took, DefaultRetryMax))
+		r.Shard.disks.Add(min(took, DefaultRetryMax))
 	}
 }
 

@@ -9,9 +9,9 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// farGroup answers the requests of a sender after a round trip. Its leader takes another one for
+// farShard answers the requests of a sender after a round trip. Its leader takes another one for
 // commands.
-type farGroup struct {
+type farShard struct {
 	*Sender
 	sent      *[]Outgoing
 	now       wire.Time
@@ -20,23 +20,23 @@ type farGroup struct {
 	lose int
 }
 
-func newFarGroup(ms int) *farGroup {
+func newFarShard(ms int) *farShard {
 	s, first, sent := newSender(uint64(ms))
 	s.Stop(first)
 	*sent = nil
-	return &farGroup{Sender: s, sent: sent, now: wire.Time(wire.Second), roundTrip: wire.Duration(ms) * wire.Millisecond}
+	return &farShard{Sender: s, sent: sent, now: wire.Time(wire.Second), roundTrip: wire.Duration(ms) * wire.Millisecond}
 }
 
 // call sends a request and waits for its answer. It returns how often it was repeated, and how long
 // it took.
-func (g *farGroup) call(r Request) (resent uint64, took wire.Duration) {
+func (g *farShard) call(r Request) (resent uint64, took wire.Duration) {
 	type answer struct {
 		from wire.ReplicaID
 		at   wire.Time
 	}
 	var answers []answer
 	before, began := g.Stats.Resent, g.now
-	if r.Group = g.Group(0); r.Kind == wire.KindPropose {
+	if r.Shard = g.Shard(0); r.Kind == wire.KindPropose {
 		r.Kind = wire.KindSubmit
 		g.Propose(g.now, &r, nil)
 		*g.sent = (*g.sent)[:1] // followers do not refuse it
@@ -73,7 +73,7 @@ func (g *farGroup) call(r Request) (resent uint64, took wire.Duration) {
 }
 
 // repeated returns how many of some calls were repeated.
-func (g *farGroup) repeated(calls int, r Request) (n int) {
+func (g *farShard) repeated(calls int, r Request) (n int) {
 	for range calls {
 		if resent, _ := g.call(r); resent > 0 {
 			n++
@@ -90,11 +90,11 @@ var farRequests = map[string]Request{
 	"watch":    {Kind: wire.KindWatch, Wait: txn.WatchWait},
 }
 
-func TestRequestsToAFarGroupAreSentOnce(t *testing.T) {
+func TestRequestsToAFarShardAreSentOnce(t *testing.T) {
 	for name, r := range farRequests {
 		for _, ms := range []int{2, 10, 30, 100} {
 			t.Run(fmt.Sprint(name, ms), func(t *testing.T) {
-				g := newFarGroup(ms)
+				g := newFarShard(ms)
 				g.repeated(1+ms/100, r) // nothing is known before the first answer
 				if n := g.repeated(50, r); n > 0 {
 					t.Errorf("%d of 50 are repeated", n)
@@ -111,7 +111,7 @@ func TestRequestsToAFarGroupAreSentOnce(t *testing.T) {
 }
 
 func TestRetriesFollowAChangeOfTheRoundTrip(t *testing.T) {
-	g, r := newFarGroup(2), farRequests["command"]
+	g, r := newFarShard(2), farRequests["command"]
 	g.repeated(50, r)
 	g.roundTrip = 30 * wire.Millisecond
 	if n := g.repeated(50, r); n > 2 {
@@ -125,8 +125,8 @@ func TestRetriesFollowAChangeOfTheRoundTrip(t *testing.T) {
 }
 
 // firstWait returns how long the sender waits for the answer to a new command.
-func (g *farGroup) firstWait() wire.Duration {
-	r := &Request{Kind: wire.KindSubmit, Group: g.Group(0)}
+func (g *farShard) firstWait() wire.Duration {
+	r := &Request{Kind: wire.KindSubmit, Shard: g.Shard(0)}
 	g.Send(g.now, r)
 	defer func() { g.Stop(r); *g.sent = nil }()
 	due, _ := g.NextDeadline()
@@ -135,7 +135,7 @@ func (g *farGroup) firstWait() wire.Duration {
 
 // The time of an outage is no round trip.
 func TestOneAnswerAfterAnOutageRestoresTheTimer(t *testing.T) {
-	g, r := newFarGroup(1), farRequests["command"]
+	g, r := newFarShard(1), farRequests["command"]
 	g.repeated(10, r)
 	g.lose = 8
 	if _, took := g.call(r); took < 10*DefaultRetry || g.firstWait() > 7*DefaultRetry {
@@ -148,8 +148,8 @@ func TestOneAnswerAfterAnOutageRestoresTheTimer(t *testing.T) {
 
 // While other answers show the usual latency, a request that was lost changes no timer.
 func TestLossesUnderLoadLeaveTheTimerAlone(t *testing.T) {
-	g, r := newFarGroup(1), farRequests["command"]
-	lost := &Request{Kind: wire.KindSubmit, Group: g.Group(0)}
+	g, r := newFarShard(1), farRequests["command"]
+	lost := &Request{Kind: wire.KindSubmit, Shard: g.Shard(0)}
 	g.Send(g.now, lost)
 	*g.sent = nil
 	g.repeated(20, r)

@@ -1,11 +1,11 @@
-// Package route sends requests to the leaders of groups until they are answered.
+// Package route sends requests to the leaders of shards until they are answered.
 //
-// A [Sender] remembers for each group which replica leads it. It learns that from answers, from
+// A [Sender] remembers for each shard which replica leads it. It learns that from answers, from
 // refusals, which name a newer view, and from silence. It retransmits unanswered requests with
 // exponential back-off, except while the leader still answers earlier ones. Clients use it for
-// their shards. A leader uses it to ask other groups about transactions.
+// their shards. A leader uses it to ask other shards about transactions.
 //
-// The owner tells the sender how many replicas a group has, and the sender tells the owner when to
+// The owner tells the sender how many replicas a shard has, and the sender tells the owner when to
 // ask whether that has changed, see [Sender.AskDirectory].
 //
 // The package does not know what a request means. The caller matches answers with requests and

@@ -5,10 +5,10 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// Group is what a [Sender] knows about one group: which replica leads it, and which requests it has
+// Shard is what a [Sender] knows about one shard: which replica leads it, and which requests it has
 // not answered.
-type Group struct {
-	ID       wire.GroupID
+type Shard struct {
+	ID       wire.ShardID
 	replicas int
 	// epoch is that of the known members, and later the highest view of later ones, or 0.
 	epoch   wire.Epoch
@@ -23,11 +23,11 @@ type Group struct {
 	leader  wire.ReplicaID
 	suspect bool      // the leader of view does not answer
 	refuses bool      // the last answer was that a replica does not lead, or not yet
-	lost    bool      // the last answer was that the group has lost its data
+	lost    bool      // the last answer was that the shard has lost its data
 	heardAt wire.Time // when leader last sent anything
 	// While suspect is set, followers have named the leader from namedSince to namedAt.
 	namedSince, namedAt wire.Time
-	// stuckSince is when the group last answered a request, or got one while it had none.
+	// stuckSince is when the shard last answered a request, or got one while it had none.
 	stuckSince wire.Time
 	// servedAt is when the leader last answered a request for the first time. One whose disks hang
 	// still refuses requests, and repeats provisional answers.
@@ -51,27 +51,27 @@ type Group struct {
 	proofs [wire.MaxReplicas]wire.Op
 }
 
-// OnlyReplica returns a Group whose requests all go to one replica, whether it leads or not.
-func OnlyReplica(t Target) *Group {
-	return &Group{ID: t.Group, replicas: 1, leader: t.Replica, onlyLeader: true}
+// OnlyReplica returns a Shard whose requests all go to one replica, whether it leads or not.
+func OnlyReplica(t Target) *Shard {
+	return &Shard{ID: t.Shard, replicas: 1, leader: t.Replica, onlyLeader: true}
 }
 
-// Lost reports whether the group has lost its data, as far as is known. Somebody must still be
+// Lost reports whether the shard has lost its data, as far as is known. Somebody must still be
 // asking, because a replica that has the data may come back.
-func (g *Group) Lost() bool { return g.lost && len(g.requests) > 0 }
+func (g *Shard) Lost() bool { return g.lost && len(g.requests) > 0 }
 
 // Next returns the replica that gets the next request.
-func (g *Group) Next() wire.ReplicaID { return g.leader }
+func (g *Shard) Next() wire.ReplicaID { return g.leader }
 
-// Stuck returns for how long the group has had requests and has answered none.
-func (g *Group) Stuck(now wire.Time) wire.Duration {
+// Stuck returns for how long the shard has had requests and has answered none.
+func (g *Shard) Stuck(now wire.Time) wire.Duration {
 	if len(g.requests) == 0 {
 		return 0
 	}
 	return now.Sub(g.stuckSince)
 }
 
-func (g *Group) leaderOf(v wire.View) wire.ReplicaID {
+func (g *Shard) leaderOf(v wire.View) wire.ReplicaID {
 	if g.onlyLeader {
 		return g.leader
 	}
@@ -79,15 +79,15 @@ func (g *Group) leaderOf(v wire.View) wire.ReplicaID {
 }
 
 // has reports whether requests can go to a replica. One of a later configuration may answer.
-func (g *Group) has(replica wire.ReplicaID) bool { return g.onlyLeader || int(replica) < g.replicas }
+func (g *Shard) has(replica wire.ReplicaID) bool { return g.onlyLeader || int(replica) < g.replicas }
 
 // suspects reports whether a replica should lead but does not answer, and others can be asked.
-func (g *Group) suspects(replica wire.ReplicaID) bool {
+func (g *Shard) suspects(replica wire.ReplicaID) bool {
 	return g.suspect && g.replicas > 1 && replica == g.leaderOf(g.view)
 }
 
 // tryNext sends further requests to the next replica.
-func (g *Group) tryNext() {
+func (g *Shard) tryNext() {
 	if !g.onlyLeader {
 		g.leader = wire.ReplicaID((int(g.leader) + 1) % g.replicas)
 	}
@@ -95,7 +95,7 @@ func (g *Group) tryNext() {
 
 // detour turns from a named leader that does not lead to another replica, and each time to a
 // different one. Those that are cut off together with it would only name it again.
-func (g *Group) detour() {
+func (g *Shard) detour() {
 	for range 1 + g.detours%max(g.replicas-1, 1) {
 		g.tryNext()
 	}
@@ -105,7 +105,7 @@ func (g *Group) detour() {
 // timedOut records that a request was not answered in time. It suspects the replica only if nothing
 // at all has arrived from it since the request was sent. Otherwise one lost datagram would send all
 // requests elsewhere.
-func (g *Group) timedOut(r *Request) {
+func (g *Shard) timedOut(r *Request) {
 	if r.Held && !r.excused {
 		r.excused = true
 		return
@@ -116,7 +116,7 @@ func (g *Group) timedOut(r *Request) {
 }
 
 // avoid turns away from a replica. Hints that name it are ignored until the view changes.
-func (g *Group) avoid(replica wire.ReplicaID) {
+func (g *Shard) avoid(replica wire.ReplicaID) {
 	if replica == g.leaderOf(g.view) {
 		if !g.suspect {
 			g.namedSince, g.namedAt = 0, 0
@@ -129,7 +129,7 @@ func (g *Group) avoid(replica wire.ReplicaID) {
 }
 
 // redirected records that a follower has named the known leader.
-func (g *Group) redirected(now wire.Time) {
+func (g *Shard) redirected(now wire.Time) {
 	if g.namedAt = now; g.namedSince == 0 {
 		g.namedSince = now
 	}
@@ -137,7 +137,7 @@ func (g *Group) redirected(now wire.Time) {
 
 // complaint returns [Outgoing.View]. A client that hears nobody has no complaint about the leader,
 // and neither has one whose request may wait for a lock.
-func (g *Group) complaint() wire.View {
+func (g *Shard) complaint() wire.View {
 	if g.suspect && g.namedAt.Sub(g.namedSince) > DefaultRetryMax {
 		return wire.LeaderSilent
 	}
@@ -148,10 +148,10 @@ func (g *Group) complaint() wire.View {
 }
 
 // doubtful reports whether the known view is no newer than one that its leader has denied.
-func (g *Group) doubtful() bool { return g.denied != 0 && g.view <= g.denied }
+func (g *Shard) doubtful() bool { return g.denied != 0 && g.view <= g.denied }
 
 // heard records that a replica is alive.
-func (g *Group) heard(now wire.Time, from wire.ReplicaID) {
+func (g *Shard) heard(now wire.Time, from wire.ReplicaID) {
 	if from == g.leader {
 		g.heardAt = now
 	}

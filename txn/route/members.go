@@ -6,11 +6,11 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// The members of a group change, and with them their number and their replica IDs. The sender
+// The members of a shard change, and with them their number and their replica IDs. The sender
 // learns that from its owner, and tells the owner when to ask the nodes. Until then requests may go
 // to replicas that do not lead, which costs only time.
 
-// AskAfter is how long a group may leave requests without an answer before the owner should ask
+// AskAfter is how long a shard may leave requests without an answer before the owner should ask
 // for the directory. It should ask again as often, and every RetryMax after some seconds.
 const AskAfter wire.Duration = times.AskAfter
 
@@ -35,7 +35,7 @@ func (a *asking) plan(at wire.Time) {
 	}
 }
 
-// silence is the time in which a group answers no request, although one is overdue or refused.
+// silence is the time in which a shard answers no request, although one is overdue or refused.
 type silence struct {
 	lasts bool
 	since wire.Time
@@ -53,19 +53,19 @@ func (s *Sender) AskDirectory() bool {
 // WantsDirectory is [Sender.AskDirectory], but forgets nothing.
 func (s *Sender) WantsDirectory() bool { return s.asking.due }
 
-// Saw takes the view in the header of a frame from a group.
-func (s *Sender) Saw(now wire.Time, id wire.GroupID, v wire.View) {
+// Saw takes the view in the header of a frame from a shard.
+func (s *Sender) Saw(now wire.Time, id wire.ShardID, v wire.View) {
 	if v.Epoch().Configuration() == 0 {
 		return
 	}
-	if g := s.groups[id]; g != nil {
+	if g := s.shards[id]; g != nil {
 		s.sawLater(now, g, v)
 	}
 }
 
 // sawLater reports whether a view is of a later configuration than the known members. Then nobody
 // can tell which of them leads it.
-func (s *Sender) sawLater(now wire.Time, g *Group, v wire.View) bool {
+func (s *Sender) sawLater(now wire.Time, g *Shard, v wire.View) bool {
 	if !s.follows(g) || v.Epoch() <= g.epoch || g.numbers(v) {
 		return false
 	}
@@ -74,16 +74,16 @@ func (s *Sender) sawLater(now wire.Time, g *Group, v wire.View) bool {
 	return true
 }
 
-// follows reports whether the sender knows the configuration of a group, and asks for the next.
-func (s *Sender) follows(g *Group) bool { return s.cfg.Epoch != nil && !g.onlyLeader }
+// follows reports whether the sender knows the configuration of a shard, and asks for the next.
+func (s *Sender) follows(g *Shard) bool { return s.cfg.Epoch != nil && !g.onlyLeader }
 
 // numbers reports whether the known members have the replica IDs that a view refers to.
-func (g *Group) numbers(v wire.View) bool {
+func (g *Shard) numbers(v wire.View) bool {
 	return v.Epoch().Configuration() == g.epoch.Configuration()
 }
 
-// unanswered records that a group owes an answer since some time.
-func (s *Sender) unanswered(g *Group, since wire.Time) {
+// unanswered records that a shard owes an answer since some time.
+func (s *Sender) unanswered(g *Shard, since wire.Time) {
 	if !s.follows(g) {
 		return
 	}
@@ -101,7 +101,7 @@ func (s *Sender) tickAsking(now wire.Time) {
 	}
 	a.planned = false
 	ask := a.later && now >= a.notBefore
-	for _, g := range s.groups {
+	for _, g := range s.shards {
 		ask = ask || g.silence.lasts && now >= g.silence.askAt
 	}
 	if ask && a.later {
@@ -111,11 +111,11 @@ func (s *Sender) tickAsking(now wire.Time) {
 	if a.due = a.due || ask; a.later {
 		a.plan(a.notBefore)
 	}
-	for _, g := range s.groups {
+	for _, g := range s.shards {
 		if !g.silence.lasts {
 			continue
 		}
-		if ask { // one question serves all groups
+		if ask { // one question serves all shards
 			g.silence.askAt = now.Add(AskAfter + s.Congestion())
 			if now.Sub(g.silence.since) > times.LongSilence {
 				g.silence.askAt = now.Add(max(AskAfter, s.cfg.RetryMax))
@@ -127,10 +127,10 @@ func (s *Sender) tickAsking(now wire.Time) {
 	}
 }
 
-// Relocate must be called when the members of a group have changed, or the address of one. It calls
+// Relocate must be called when the members of a shard have changed, or the address of one. It calls
 // [Config.Replicas] and [Config.Epoch] again, and retransmits the unanswered requests at once.
-func (s *Sender) Relocate(now wire.Time, id wire.GroupID) {
-	g := s.groups[id]
+func (s *Sender) Relocate(now wire.Time, id wire.ShardID) {
+	g := s.shards[id]
 	if g == nil {
 		return
 	}
@@ -144,8 +144,8 @@ func (s *Sender) Relocate(now wire.Time, id wire.GroupID) {
 	}
 }
 
-// reread takes the present members of a group from the owner, and reports whether they are others.
-func (s *Sender) reread(g *Group) bool {
+// reread takes the present members of a shard from the owner, and reports whether they are others.
+func (s *Sender) reread(g *Shard) bool {
 	if g.onlyLeader {
 		return false
 	}
@@ -175,7 +175,7 @@ func (s *Sender) reread(g *Group) bool {
 // refusedLater handles a refusal with a view of a later configuration. The replica ID in it means
 // nothing either. A replica that is not ready leads, and any other one may be the leader.
 func (s *Sender) refusedLater(now wire.Time, r *Request, why txn.Reason) {
-	g := r.Group
+	g := r.Shard
 	if r.postponed {
 		return // it answers an earlier copy
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// owner has a sender with one request, and knows the members of its group.
+// owner has a sender with one request, and knows the members of its shard.
 type owner struct {
 	*Sender
 	replicas int
@@ -20,15 +20,15 @@ type owner struct {
 }
 
 // newOwner sends the request at time 0, to replica 0. An owner that does not follow knows only the
-// number of the members, like the leader of another group.
+// number of the members, like the leader of another shard.
 func newOwner(replicas int, follows bool) *owner {
 	o := &owner{replicas: replicas}
-	cfg := Config{Replicas: func(wire.GroupID) int { return o.replicas }, Rand: rand.New(rand.NewPCG(1, 0)), Out: &o.sent}
+	cfg := Config{Replicas: func(wire.ShardID) int { return o.replicas }, Rand: rand.New(rand.NewPCG(1, 0)), Out: &o.sent}
 	if follows {
-		cfg.Epoch = func(wire.GroupID) wire.Epoch { return o.epoch }
+		cfg.Epoch = func(wire.ShardID) wire.Epoch { return o.epoch }
 	}
 	o.Sender = New(cfg)
-	o.r = &Request{Kind: wire.KindSubmit, Group: o.Group(0)}
+	o.r = &Request{Kind: wire.KindSubmit, Shard: o.Shard(0)}
 	o.Send(0, o.r)
 	return o
 }
@@ -117,14 +117,14 @@ var memberScenarios = map[string]func() string{
 					return fmt.Sprintf("%v with the leader %d: sent %v", c, leader, o.sent)
 				}
 				o.sent = nil
-				if o.Propose(0, &Request{Kind: wire.KindSubmit, Group: o.Group(0)}, nil); len(o.sent) != c[1] {
+				if o.Propose(0, &Request{Kind: wire.KindSubmit, Shard: o.Shard(0)}, nil); len(o.sent) != c[1] {
 					return fmt.Sprintf("%v: a proposal goes to %d replicas", c, len(o.sent))
 				}
 			}
 		}
 		return ""
 	},
-	// The leader of another group gets no call when the members change.
+	// The leader of another shard gets no call when the members change.
 	"members-read-once": func() string {
 		for _, c := range [][2]int{{1, 3}, {3, 5}, {5, 3}} {
 			for leader := range c[1] {
@@ -150,10 +150,10 @@ var memberScenarios = map[string]func() string{
 	// A replica of five answers a proposal of a client that knows three.
 	"unknown-replica-leads": func() string {
 		o := newOwner(3, true)
-		r := &Request{Kind: wire.KindSubmit, Group: o.Group(0)}
+		r := &Request{Kind: wire.KindSubmit, Shard: o.Shard(0)}
 		o.Propose(0, r, nil)
 		r.Answered(0, 4)
-		if o.Send(0, &Request{Kind: wire.KindSubmit, Group: o.Group(0)}); o.sent[len(o.sent)-1].To.Replica >= 3 {
+		if o.Send(0, &Request{Kind: wire.KindSubmit, Shard: o.Shard(0)}); o.sent[len(o.sent)-1].To.Replica >= 3 {
 			return "a request goes to a replica without an address"
 		}
 		return ""

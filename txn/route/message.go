@@ -7,13 +7,13 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// Target is one replica of one group.
+// Target is one replica of one shard.
 type Target struct {
-	Group   wire.GroupID
+	Shard   wire.ShardID
 	Replica wire.ReplicaID
 }
 
-func (t Target) String() string { return fmt.Sprintf("%v %v", t.Group, t.Replica) }
+func (t Target) String() string { return fmt.Sprintf("%v %v", t.Shard, t.Replica) }
 
 // Outgoing is a message to be sent. Its body is the body of the [Request].
 type Outgoing struct {
@@ -29,8 +29,8 @@ type Outgoing struct {
 // Cause says why a request has no answer yet, or why it failed. The zero Cause means that nothing
 // is known to be wrong.
 type Cause struct {
-	Group wire.GroupID
-	// At most one of these is set: the reason of a refusal, the transaction's status at the group,
+	Group wire.ShardID
+	// At most one of these is set: the reason of a refusal, the transaction's status at the shard,
 	// or that no answer came in time.
 	Reason txn.Reason
 	Status txn.Status
@@ -38,9 +38,9 @@ type Cause struct {
 	Detail string
 }
 
-// Stranded returns the cause of a request that has met a lock at one group, whose transaction waits
-// for another group that does not serve.
-func Stranded(at, awaits wire.GroupID) Cause {
+// Stranded returns the cause of a request that has met a lock at one shard, whose transaction waits
+// for another shard that does not serve.
+func Stranded(at, awaits wire.ShardID) Cause {
 	detail := fmt.Sprintf("a transaction that waits for it has locked a key at shard %d", uint32(at))
 	return Cause{Group: awaits, Reason: txn.ReasonStranded, Detail: detail}
 }

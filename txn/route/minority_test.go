@@ -23,10 +23,10 @@ func findsLeader(random *rand.Rand, views []wire.View, leader wire.ReplicaID) bo
 		}
 	}
 	var sent []Outgoing
-	s := New(Config{Replicas: func(wire.GroupID) int { return len(views) }, Rand: random, Out: &sent})
+	s := New(Config{Replicas: func(wire.ShardID) int { return len(views) }, Rand: random, Out: &sent})
 	requests := make([]*Request, 1+random.IntN(8))
 	for i := range requests {
-		requests[i] = &Request{Kind: wire.KindSubmit, Group: s.Group(0), Body: make([]byte, i)}
+		requests[i] = &Request{Kind: wire.KindSubmit, Shard: s.Shard(0), Body: make([]byte, i)}
 		s.Send(0, requests[i])
 	}
 	for now := wire.Time(0); now < wire.Time(5*wire.Second); now = now.Add(wire.Millisecond) {

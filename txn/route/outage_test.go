@@ -7,12 +7,12 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// looksInAnOutage counts how often many requests for a silent group are due in its third second.
+// looksInAnOutage counts how often many requests for a silent shard are due in its third second.
 func looksInAnOutage() (wrong string) {
 	const requests = 200
 	s, _, _ := newSender(1)
 	for range requests {
-		s.Send(0, &Request{Kind: wire.KindSubmit, Group: s.Group(0)})
+		s.Send(0, &Request{Kind: wire.KindSubmit, Shard: s.Shard(0)})
 	}
 	looks := 0
 	for now := wire.Time(0); now < wire.Time(3*wire.Second); now, _ = s.NextDeadline() {
@@ -33,7 +33,7 @@ func TestOutageTakesLittleWork(t *testing.T) {
 	}
 }
 
-// wrongCopy asks for a copy of a request after each retransmission to a silent group.
+// wrongCopy asks for a copy of a request after each retransmission to a silent shard.
 func wrongCopy() (wrong string) {
 	s, r, sent := newSender(1)
 	for range 6 {

@@ -23,7 +23,7 @@ type progress struct {
 }
 
 // progressOf returns the progress with the requests of a kind.
-func (g *Group) progressOf(kind wire.Kind) *progress {
+func (g *Shard) progressOf(kind wire.Kind) *progress {
 	switch kind {
 	case wire.KindRead, wire.KindValidate, wire.KindScan:
 		return &g.reads
@@ -35,9 +35,9 @@ func (g *Group) progressOf(kind wire.Kind) *progress {
 }
 
 // repeatAt returns now if a request that is due must be repeated. If a copy would only add to the
-// work of a busy group, it returns when to look again.
+// work of a busy shard, it returns when to look again.
 func (s *Sender) repeatAt(now wire.Time, r *Request) wire.Time {
-	g, p := r.Group, r.progress
+	g, p := r.Shard, r.progress
 	silentAt := p.answeredAt.Add(s.cfg.Retry)
 	switch {
 	case g.lost:
@@ -63,7 +63,7 @@ func (s *Sender) repeatAt(now wire.Time, r *Request) wire.Time {
 		p.probeAt = now.Add(s.cfg.Retry)
 		return now
 	case g.Stuck(now) >= 2*s.cfg.RetryMax:
-		// To look at thousands of requests again and again would take the time of other groups.
+		// To look at thousands of requests again and again would take the time of other shards.
 		return r.sentAt.Add(s.cfg.RetryMax)
 	}
 	return now.Add(s.backoff(0))

@@ -12,7 +12,7 @@ func TestFewLargeRequestsAreRepeatedWhileALeaderIsSilent(t *testing.T) {
 	s.Stop(first)
 	requests := make([]Request, 64)
 	for i := range requests {
-		requests[i] = Request{Kind: wire.KindSubmit, Group: s.Group(1), Body: make([]byte, largeBytes+1)}
+		requests[i] = Request{Kind: wire.KindSubmit, Shard: s.Shard(1), Body: make([]byte, largeBytes+1)}
 		s.Send(0, &requests[i])
 	}
 	now := wire.Time(0)

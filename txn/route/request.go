@@ -5,11 +5,11 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// Request is one request to one group. The caller sets Kind, Group and Body before it calls
+// Request is one request to one shard. The caller sets Kind, Shard and Body before it calls
 // [Sender.Send] and does not change them afterwards: all copies of a request are equal.
 type Request struct {
 	Kind  wire.Kind
-	Group *Group
+	Shard *Shard
 	Body  []byte
 	// Wait is how long the leader may keep the request on purpose.
 	Wait wire.Duration
@@ -25,13 +25,13 @@ type Request struct {
 	due     wire.Time      // when the next copy is to be sent
 	number  uint64         // orders requests that are due at the same time
 	timer   int            // index in Sender.timers, or noTimer
-	inGroup int            // index in Group.requests
-	// progress is that of its group with its kind.
+	inShard int            // index in Group.requests
+	// progress is that of its shard with its kind.
 	progress *progress
-	// rank numbers the reads, or the commands, to one group. sentAfter is the highest rank when the
+	// rank numbers the reads, or the commands, to one shard. sentAfter is the highest rank when the
 	// last copy was sent.
 	rank, sentAfter uint64
-	// tries counts the fruitless copies since the group's view last changed. It determines the
+	// tries counts the fruitless copies since the shard's view last changed. It determines the
 	// back-off.
 	tries int
 	// outstanding counts the copies that no replica has refused.
@@ -89,7 +89,7 @@ func (r *Request) Outstanding() int { return r.outstanding }
 func (r *Request) Answered(now wire.Time, by wire.ReplicaID) {
 	if !r.answered {
 		r.answered = true
-		r.Group.servedAt, r.progress.stall.waitsSince = now, now
+		r.Shard.servedAt, r.progress.stall.waitsSince = now, now
 	}
 	r.reached()
 	r.foundLeader(now, by)
@@ -97,17 +97,17 @@ func (r *Request) Answered(now wire.Time, by wire.ReplicaID) {
 
 // foundLeader records that a replica has answered as the leader, even if it does not serve yet.
 func (r *Request) foundLeader(now wire.Time, by wire.ReplicaID) {
-	r.Group.served(now, r, by)
-	if p := r.progress; by == r.Group.leader && r.rank > p.answered {
+	r.Shard.served(now, r, by)
+	if p := r.progress; by == r.Shard.leader && r.rank > p.answered {
 		p.answered, p.answeredAt = r.rank, now
 	}
-	r.Group.streamed.answered(now, r)
+	r.Shard.streamed.answered(now, r)
 	r.measure(now)
 	r.measureDisks(now)
 }
 
 // served records that a replica has taken a request as the leader.
-func (g *Group) served(now wire.Time, r *Request, by wire.ReplicaID) {
+func (g *Shard) served(now wire.Time, r *Request, by wire.ReplicaID) {
 	g.stuckSince, g.silence.lasts = now, false
 	// A late answer from a replica that the request has left says nothing about the leader of
 	// today, except that a leader under suspicion was only slow.
@@ -123,7 +123,7 @@ func (g *Group) served(now wire.Time, r *Request, by wire.ReplicaID) {
 // copy it answers, and the network may duplicate it. So only the first refusal of each replica
 // counts.
 func (r *Request) countRefusal(by wire.ReplicaID) {
-	if bit := uint16(1) << by; int(by) < r.Group.replicas && r.refusedBy&bit == 0 {
+	if bit := uint16(1) << by; int(by) < r.Shard.replicas && r.refusedBy&bit == 0 {
 		r.refusedBy |= bit
 		r.outstanding--
 	}

@@ -38,12 +38,12 @@ const (
 
 // Config configures a [Sender]. Replicas, Rand and Out must be set.
 type Config struct {
-	// Replicas returns the present number of replicas of a group. The sender calls it again when a
+	// Replicas returns the present number of replicas of a shard. The sender calls it again when a
 	// request is overdue or refused, and in [Sender.Relocate].
-	Replicas func(wire.GroupID) int
+	Replicas func(wire.ShardID) int
 	// Epoch returns the epoch of those replicas. Set it if the owner asks for the directory when
 	// [Sender.AskDirectory] says so. Without it every view counts as one of the known members.
-	Epoch func(wire.GroupID) wire.Epoch
+	Epoch func(wire.ShardID) wire.Epoch
 	// Rand spreads the back-off.
 	Rand *rand.Rand
 	// Retry is how much longer than usual the sender waits for an answer before it sends a request
@@ -62,13 +62,13 @@ type Stats struct {
 	Overdue uint64
 }
 
-// Sender sends requests to the leaders of groups and retransmits them until they are answered. It
+// Sender sends requests to the leaders of shards and retransmits them until they are answered. It
 // is not safe for concurrent use.
 type Sender struct {
 	Stats Stats
 
 	cfg    Config
-	groups map[wire.GroupID]*Group
+	shards map[wire.ShardID]*Shard
 	number uint64 // of the last request
 	timers timers
 	proof  wire.Op // the latest address proof from any replica
@@ -81,22 +81,22 @@ type Sender struct {
 func New(cfg Config) *Sender {
 	cfg.Retry = cmp.Or(cfg.Retry, DefaultRetry)
 	cfg.RetryMax = cmp.Or(cfg.RetryMax, max(DefaultRetryMax, cfg.Retry))
-	return &Sender{cfg: cfg, groups: map[wire.GroupID]*Group{}, proof: cfg.Proof}
+	return &Sender{cfg: cfg, shards: map[wire.ShardID]*Shard{}, proof: cfg.Proof}
 }
 
-// Reset forgets all requests and what is known about the groups. The statistics remain.
+// Reset forgets all requests and what is known about the shards. The statistics remain.
 func (s *Sender) Reset() {
-	s.groups, s.timers, s.asking = map[wire.GroupID]*Group{}, nil, asking{}
+	s.shards, s.timers, s.asking = map[wire.ShardID]*Shard{}, nil, asking{}
 }
 
-// Group returns the group with that ID. The sender keeps it, so that all requests to the group
+// Shard returns the shard with that ID. The sender keeps it, so that all requests to the shard
 // share what is known about its leader.
-func (s *Sender) Group(id wire.GroupID) *Group {
-	g := s.groups[id]
+func (s *Sender) Shard(id wire.ShardID) *Shard {
+	g := s.shards[id]
 	if g == nil {
-		g = &Group{ID: id, replicas: max(s.cfg.Replicas(id), 1)}
+		g = &Shard{ID: id, replicas: max(s.cfg.Replicas(id), 1)}
 		s.reread(g)
-		s.groups[id] = g
+		s.shards[id] = g
 	}
 	return g
 }
@@ -104,7 +104,7 @@ func (s *Sender) Group(id wire.GroupID) *Group {
 // Send sends a new request and retransmits it until [Sender.Stop] is called.
 func (s *Sender) Send(now wire.Time, r *Request) {
 	s.add(now, r)
-	s.transmit(now, r, r.Group.leader)
+	s.transmit(now, r, r.Shard.leader)
 }
 
 // SendRevised is like Send, but later copies have the body that revise makes of the first one. Most
@@ -126,7 +126,7 @@ func (s *Sender) SendWrapped(now wire.Time, r *Request, kind wire.Kind, wrapped 
 // given body. Replicas that do not lead do not refuse it.
 func (s *Sender) Propose(now wire.Time, r *Request, proposal []byte) {
 	s.add(now, r)
-	g := r.Group
+	g := r.Shard
 	for to := range wire.ReplicaID(g.replicas) {
 		*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{g.ID, to}, Kind: wire.KindPropose, Proof: s.proofFor(g, to), Body: proposal, View: g.complaint()})
 	}
@@ -137,15 +137,15 @@ func (s *Sender) Propose(now wire.Time, r *Request, proposal []byte) {
 
 func (s *Sender) add(now wire.Time, r *Request) {
 	s.number++
-	r.progress = r.Group.progressOf(r.Kind)
+	r.progress = r.Shard.progressOf(r.Kind)
 	p := r.progress
 	p.sent++
 	p.stall.add(now, s.cfg.RetryMax)
 	r.number, r.rank, r.sentAfter = s.number, p.sent, p.sent
-	if r.inGroup = len(r.Group.requests); r.inGroup == 0 {
-		r.Group.stuckSince = now
+	if r.inShard = len(r.Shard.requests); r.inShard == 0 {
+		r.Shard.stuckSince = now
 	}
-	r.Group.requests = append(r.Group.requests, r)
+	r.Shard.requests = append(r.Shard.requests, r)
 	r.timer, r.begun, r.stopwatch = noTimer, now, stopwatch{running: true, all: &s.congestion}
 	r.missedSince, r.answered = 0, false
 	s.Stats.Sent++
@@ -155,12 +155,12 @@ func (s *Sender) add(now wire.Time, r *Request) {
 func (s *Sender) Stop(r *Request) {
 	s.timers.remove(r.timer)
 	r.progress.stall.open--
-	rest := r.Group.requests
+	rest := r.Shard.requests
 	last := len(rest) - 1
-	rest[r.inGroup] = rest[last]
-	rest[r.inGroup].inGroup = r.inGroup
+	rest[r.inShard] = rest[last]
+	rest[r.inShard].inShard = r.inShard
 	rest[last] = nil
-	r.Group.requests = rest[:last]
+	r.Shard.requests = rest[:last]
 }
 
 // transmit sends a copy to one replica and sets the time by which an answer is expected.
@@ -168,9 +168,9 @@ func (s *Sender) transmit(now wire.Time, r *Request, to wire.ReplicaID) {
 	r.sentTo, r.sentAt, r.postponed, r.toAll = to, now, false, false
 	r.sentAfter = r.progress.sent
 	r.outstanding++
-	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Group.ID, to}, Kind: r.Kind, Proof: s.proofFor(r.Group, to), Body: r.nextBody(), View: r.Group.complaint()})
+	*s.cfg.Out = append(*s.cfg.Out, Outgoing{To: Target{r.Shard.ID, to}, Kind: r.Kind, Proof: s.proofFor(r.Shard, to), Body: r.nextBody(), View: r.Shard.complaint()})
 	tries, wait := r.tries, r.Wait
-	if r.Group.suspects(to) {
+	if r.Shard.suspects(to) {
 		tries = 0 // it seems to be dead: turn soon to the others, who will know the next leader
 		wait = 0
 	}
@@ -188,7 +188,7 @@ func (r *Request) carryTime() wire.Duration {
 
 // proofFor returns the latest proof from a replica, or from any other one. Servers mostly accept
 // each other's.
-func (s *Sender) proofFor(g *Group, to wire.ReplicaID) wire.Op {
+func (s *Sender) proofFor(g *Shard, to wire.ReplicaID) wire.Op {
 	if proof := g.proofs[to]; proof != 0 {
 		return proof
 	}
@@ -197,10 +197,10 @@ func (s *Sender) proofFor(g *Group, to wire.ReplicaID) wire.Op {
 
 func (s *Sender) resend(now wire.Time, r *Request) {
 	s.Stats.Resent++
-	s.transmit(now, r, r.Group.leader)
+	s.transmit(now, r, r.Shard.leader)
 }
 
-// Postpone sends the next copy after d. Use it when the group has received the request and needs
+// Postpone sends the next copy after d. Use it when the shard has received the request and needs
 // time to answer. The back-off starts anew.
 func (s *Sender) Postpone(now wire.Time, r *Request, d wire.Duration) {
 	r.tries = 0
@@ -218,7 +218,7 @@ func (s *Sender) BackOff(now wire.Time, r *Request) {
 func (s *Sender) AwaitDisks(now wire.Time, r *Request) {
 	r.tries++
 	r.awaitsDisks = true
-	s.delay(now, r, max(s.backoff(r.tries), s.Congestion(), r.begun.Add(s.diskTime(r.Group)).Sub(now))+r.carryTime())
+	s.delay(now, r, max(s.backoff(r.tries), s.Congestion(), r.begun.Add(s.diskTime(r.Shard)).Sub(now))+r.carryTime())
 }
 
 func (s *Sender) delay(now wire.Time, r *Request, d wire.Duration) {
@@ -264,7 +264,7 @@ func (s *Sender) Tick(now wire.Time) {
 
 // overdue records that the answer to a request has not come in time.
 func (s *Sender) overdue(now wire.Time, r *Request) {
-	g := r.Group
+	g := r.Shard
 	s.Stats.Overdue++
 	r.Cause = Cause{Group: g.ID, Silent: true}
 	r.missed(now)
@@ -295,21 +295,21 @@ func (s *Sender) NextDeadline() (wire.Time, bool) {
 }
 
 // Refused handles a refusal: a replica has not processed the request. Refused sends it again, to
-// the leader if the refusal names one, or later. It returns false if the group will never accept
+// the leader if the refusal names one, or later. It returns false if the shard will never accept
 // the request. The caller decides then.
 func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.Refusal) bool {
 	r.countRefusal(by)
-	r.Group.streamed.refused(now, r)
-	cause := Cause{Group: r.Group.ID, Reason: why.Reason, Detail: why.Detail}
+	r.Shard.streamed.refused(now, r)
+	cause := Cause{Group: r.Shard.ID, Reason: why.Reason, Detail: why.Detail}
 	if s.cfg.Epoch != nil && cause.Detail == txn.MembersChanged {
 		cause.Detail = ""
 	}
 	if why.Reason == txn.ReasonStranded {
-		cause = Stranded(r.Group.ID, wire.GroupID(why.Shard))
+		cause = Stranded(r.Shard.ID, wire.ShardID(why.Shard))
 	}
 	r.setCause(cause)
 	if why.Reason != txn.ReasonNotLeader { // a follower may not know yet
-		r.Group.lost = why.Reason == txn.ReasonDataLoss
+		r.Shard.lost = why.Reason == txn.ReasonDataLoss
 		r.stopwatch.running = false
 	}
 	switch why.Reason {
@@ -321,7 +321,7 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 	r.reached()
 	switch why.Reason {
 	case txn.ReasonWaited:
-		r.Group.heard(now, by)
+		r.Shard.heard(now, by)
 		if r.Held {
 			s.AwaitDisks(now, r)
 		} else {
@@ -329,14 +329,14 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 			s.delay(now, r, s.backoff(0))
 		}
 	case txn.ReasonWrongShard, txn.ReasonTooLarge, txn.ReasonMalformed, txn.ReasonTooOld, txn.ReasonClock, txn.ReasonOutOfMemory, txn.ReasonDenied, txn.ReasonRestoring:
-		r.Group.heard(now, by)
+		r.Shard.heard(now, by)
 		return false
 	case txn.ReasonQueued, txn.ReasonLocked, txn.ReasonStranded:
-		r.Group.served(now, r, by)
+		r.Shard.served(now, r, by)
 		r.tries = max(r.tries, queuedTries)
 		s.BackOff(now, r)
 	default: // ReasonOverloaded, and reasons of newer servers
-		r.Group.heard(now, by)
+		r.Shard.heard(now, by)
 		s.BackOff(now, r)
 	}
 	return true
@@ -344,7 +344,7 @@ func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.
 
 // findLeader handles the refusal of a replica that does not serve.
 func (s *Sender) findLeader(now wire.Time, r *Request, by wire.ReplicaID, why *txn.Refusal) {
-	g := r.Group
+	g := r.Shard
 	s.reread(g)
 	switch {
 	case s.sawLater(now, g, why.View):
@@ -360,7 +360,7 @@ func (s *Sender) findLeader(now wire.Time, r *Request, by wire.ReplicaID, why *t
 
 // Follows takes a view that a replica follows. A leader that was deposed may go on answering reads
 // on the fast path, so its silence cannot show that.
-func (s *Sender) Follows(now wire.Time, g *Group, v wire.View) {
+func (s *Sender) Follows(now wire.Time, g *Shard, v wire.View) {
 	if !s.sawLater(now, g, v) {
 		s.newView(now, g, v)
 	}
@@ -368,7 +368,7 @@ func (s *Sender) Follows(now wire.Time, g *Group, v wire.View) {
 
 // newView records a view. If it is new, it sends all unanswered requests to its leader, except
 // those that went there already.
-func (s *Sender) newView(now wire.Time, g *Group, v wire.View) bool {
+func (s *Sender) newView(now wire.Time, g *Shard, v wire.View) bool {
 	if v <= g.view {
 		return false
 	}
@@ -385,7 +385,7 @@ func (s *Sender) newView(now wire.Time, g *Group, v wire.View) bool {
 // notLeader follows the hint in a refusal. If the hint names the replica that refused, or one that
 // does not answer, notLeader asks the next replica after a pause.
 func (s *Sender) notLeader(now wire.Time, r *Request, from wire.ReplicaID, v wire.View) {
-	g := r.Group
+	g := r.Shard
 	if s.newView(now, g, v) {
 		if r.sentTo == from { // the replica should lead this view, and does not yet
 			s.delay(now, r, s.backoff(0))
@@ -423,11 +423,11 @@ func (s *Sender) notLeader(now wire.Time, r *Request, from wire.ReplicaID, v wir
 }
 
 // notReady waits for the leader of a new view to begin to serve. It turns to another replica if
-// this takes too long, or if a newer view is known. The leader may be cut off from its group.
+// this takes too long, or if a newer view is known. The leader may be cut off from its shard.
 func (s *Sender) notReady(now wire.Time, r *Request, from wire.ReplicaID, v wire.View) {
-	s.newView(now, r.Group, v)
-	if v < r.Group.view || r.tries >= maxNotReady {
-		r.Group.avoid(from)
+	s.newView(now, r.Shard, v)
+	if v < r.Shard.view || r.tries >= maxNotReady {
+		r.Shard.avoid(from)
 	} else {
 		r.foundLeader(now, from)
 	}
@@ -444,7 +444,7 @@ func (s *Sender) Proved(now wire.Time, from Target, kind wire.Kind, proof wire.O
 		return
 	}
 	s.proof = proof
-	g := s.groups[from.Group]
+	g := s.shards[from.Shard]
 	if g == nil || int(from.Replica) >= g.replicas || g.proofs[from.Replica] == proof {
 		return // everything that was sent without a proof has been sent again already
 	}

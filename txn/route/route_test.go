@@ -8,15 +8,15 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// newSender returns a sender with one request to a group of three replicas, sent at time 0 to
+// newSender returns a sender with one request to a shard of three replicas, sent at time 0 to
 // replica 0, and the list of messages that it sends.
 func newSender(seed uint64) (*Sender, *Request, *[]Outgoing) {
 	sent := &[]Outgoing{}
 	s := New(Config{
-		Replicas: func(g wire.GroupID) int { return 3 - 2*int(g) }, // group 1 has a single replica
+		Replicas: func(g wire.ShardID) int { return 3 - 2*int(g) }, // shard 1 has a single replica
 		Rand:     rand.New(rand.NewPCG(seed, 0)), Out: sent,
 	})
-	r := &Request{Kind: wire.KindSubmit, Group: s.Group(0)}
+	r := &Request{Kind: wire.KindSubmit, Shard: s.Shard(0)}
 	s.Send(0, r)
 	return s, r, sent
 }
@@ -77,7 +77,7 @@ func TestReplicasThatNameEachOtherAreAskedSlowly(t *testing.T) {
 	s, first, sent := newSender(1)
 	requests := []*Request{first}
 	for i := 1; i < count; i++ {
-		requests = append(requests, &Request{Kind: wire.KindSubmit, Group: first.Group, Body: make([]byte, i)})
+		requests = append(requests, &Request{Kind: wire.KindSubmit, Shard: first.Shard, Body: make([]byte, i)})
 		s.Send(0, requests[i])
 	}
 	views := []wire.View{7, 3, 3} // replica 1 leads view 7, and replica 0 view 3
@@ -125,12 +125,12 @@ func TestALeaderThatIsNotReadyIsAskedAgainSoon(t *testing.T) {
 	}
 }
 
-// The back-off to the only replica of a group grows, because there is no other one to ask.
+// The back-off to the only replica of a shard grows, because there is no other one to ask.
 func TestBackOffToTheOnlyReplicaGrows(t *testing.T) {
 	s, r, sent := newSender(1)
 	s.Stop(r)
 	*sent = nil
-	s.Send(0, &Request{Kind: wire.KindSubmit, Group: s.Group(1)})
+	s.Send(0, &Request{Kind: wire.KindSubmit, Shard: s.Shard(1)})
 	for now := wire.Time(0); now < wire.Time(3*wire.Second); now = now.Add(wire.Millisecond) {
 		s.Tick(now)
 	}
@@ -161,7 +161,7 @@ func TestLargeRequestsAreRepeatedLater(t *testing.T) {
 	for _, size := range []int{100, txn.MaxValueBytes} {
 		s, r, _ := newSender(1)
 		s.Stop(r)
-		s.Send(0, &Request{Kind: wire.KindSubmit, Group: s.Group(0), Body: make([]byte, size)})
+		s.Send(0, &Request{Kind: wire.KindSubmit, Shard: s.Shard(0), Body: make([]byte, size)})
 		due, _ := s.NextDeadline()
 		if took := wire.Duration(size/bytesPerMillisecond) * wire.Millisecond; due < wire.Time(took) || due > wire.Time(took+2*DefaultRetry) {
 			t.Errorf("%d bytes are sent again after %d ns", size, due)
@@ -183,7 +183,7 @@ func TestOnlyLostRequestsAreRepeated(t *testing.T) {
 		s.Stop(first)
 		commands := make([]Request, 100)
 		for i := range commands {
-			commands[i] = Request{Kind: wire.KindSubmit, Group: s.Group(0), Body: []byte{byte(i)}}
+			commands[i] = Request{Kind: wire.KindSubmit, Shard: s.Shard(0), Body: []byte{byte(i)}}
 			s.Send(0, &commands[i])
 		}
 		*sent = nil
@@ -193,7 +193,7 @@ func TestOnlyLostRequestsAreRepeated(t *testing.T) {
 				commands[i].Answered(now, 0)
 				s.Stop(&commands[i])
 			}
-			read := &Request{Kind: wire.KindRead, Group: s.Group(0)} // it says nothing about commands
+			read := &Request{Kind: wire.KindRead, Shard: s.Shard(0)} // it says nothing about commands
 			s.Send(now, read)
 			read.Answered(now, 0)
 			s.Stop(read)
@@ -217,7 +217,7 @@ func TestASlowLeaderIsAskedAgain(t *testing.T) {
 	now, _ := s.NextDeadline()
 	s.Tick(now)
 	r.Answered(now, 0)
-	next := &Request{Kind: wire.KindSubmit, Group: s.Group(0)}
+	next := &Request{Kind: wire.KindSubmit, Shard: s.Shard(0)}
 	if s.Send(now, next); r.SentTo() != 1 || next.SentTo() != 0 {
 		t.Errorf("the copy went to %v, and the next request to %v", r.SentTo(), next.SentTo())
 	}
@@ -229,7 +229,7 @@ func TestProbesFindLostRequests(t *testing.T) {
 	s.Stop(first)
 	requests := make([]Request, 200)
 	for i := range requests {
-		requests[i] = Request{Kind: wire.KindSubmit, Group: s.Group(1), Body: []byte{byte(i)}}
+		requests[i] = Request{Kind: wire.KindSubmit, Shard: s.Shard(1), Body: []byte{byte(i)}}
 		s.Send(0, &requests[i])
 	}
 	for now := wire.Time(0); now < wire.Time(3*DefaultRetry); now = now.Add(wire.Millisecond) {
@@ -253,17 +253,17 @@ func TestADeadLeaderIsLeftUnderLoad(t *testing.T) {
 			t.Fatal("requests still go to the dead leader")
 		}
 		s.Tick(now)
-		r = &Request{Kind: wire.KindSubmit, Group: s.Group(0)}
+		r = &Request{Kind: wire.KindSubmit, Shard: s.Shard(0)}
 		s.Send(now, r)
 	}
 }
 
-// While a group elects a leader, few of many requests are repeated. After an answer all follow.
-func TestAGroupWithoutLeaderIsNotFlooded(t *testing.T) {
+// While a shard elects a leader, few of many requests are repeated. After an answer all follow.
+func TestAShardWithoutLeaderIsNotFlooded(t *testing.T) {
 	s, r, sent := newSender(1)
 	requests := make([]Request, 200)
 	for i := range requests {
-		requests[i] = Request{Kind: wire.KindSubmit, Group: s.Group(0)}
+		requests[i] = Request{Kind: wire.KindSubmit, Shard: s.Shard(0)}
 		s.Send(0, &requests[i])
 		s.Refused(0, &requests[i], 0, refusal(txn.ReasonNotReady, 0))
 	}

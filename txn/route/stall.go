@@ -6,11 +6,11 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// A group stalls when a request has missed its time, or has found no leader that serves. The stall
+// A shard stalls when a request has missed its time, or has found no leader that serves. The stall
 // ends with the leader's next word about any request of the same class. So a leader that is busy
 // does not stall, and neither does one that says why a request waits.
 
-// stall is the state of one class of requests to a group.
+// stall is the state of one class of requests to a shard.
 type stall struct {
 	// open counts the unanswered requests. Without any, nobody would notice the end of the stall.
 	open  int
@@ -51,8 +51,8 @@ func (r *Request) reached() {
 	r.missedSince = 0
 }
 
-// Stalls reports whether the group of a request stalls. It also returns when the answer would have
-// come if the group had served the request at the start of the stall.
+// Stalls reports whether the shard of a request stalls. It also returns when the answer would have
+// come if the shard had served the request at the start of the stall.
 func (s *Sender) Stalls(r *Request) (usual wire.Time, stalls bool) {
 	stall := &r.progress.stall
 	return max(stall.since, r.begun).Add(s.takes(r)), stall.lasts
@@ -70,14 +70,14 @@ func (s *Sender) takes(r *Request) wire.Duration {
 	return latency + r.Wait + r.carryTime()
 }
 
-// StalledCommands reports whether the commands to a group have stalled for patience and their
+// StalledCommands reports whether the commands to a shard have stalled for patience and their
 // usual latency, and why.
-func (s *Sender) StalledCommands(now wire.Time, g *Group, patience wire.Duration) (Cause, bool) {
+func (s *Sender) StalledCommands(now wire.Time, g *Shard, patience wire.Duration) (Cause, bool) {
 	return s.stalled(now, &g.commands, patience)
 }
 
 // StalledReads is [Sender.StalledCommands] for reads.
-func (s *Sender) StalledReads(now wire.Time, g *Group, patience wire.Duration) (Cause, bool) {
+func (s *Sender) StalledReads(now wire.Time, g *Shard, patience wire.Duration) (Cause, bool) {
 	return s.stalled(now, &g.reads, patience)
 }
 
@@ -86,9 +86,9 @@ func (s *Sender) stalled(now wire.Time, p *progress, patience wire.Duration) (Ca
 	return stall.cause, stall.lasts && stall.open > 0 && now.Sub(stall.since) >= patience+s.usual(&p.latency)
 }
 
-// JustServed reports whether a group has served this sender within the time of a retransmission
+// JustServed reports whether a shard has served this sender within the time of a retransmission
 // and a further margin. Answers to reads do not make up for commands that wait longer.
-func (s *Sender) JustServed(now wire.Time, g *Group, margin wire.Duration) bool {
+func (s *Sender) JustServed(now wire.Time, g *Shard, margin wire.Duration) bool {
 	stall, within := &g.commands.stall, s.cfg.Retry+2*s.usual(&g.commands.latency)+margin
 	if stall.open > 0 && (stall.lasts || now.Sub(stall.waitsSince) > within) {
 		return false

@@ -8,11 +8,11 @@ import (
 // streamedBytes is the size above which requests travel by TCP.
 const streamedBytes = 16 << 10
 
-// streamed paces the copies of a group's large requests. These are rarely lost, and small ones
+// streamed paces the copies of a shard's large requests. These are rarely lost, and small ones
 // overtake them. On a narrow link they are only late, and copies would fill it.
 type streamed struct {
 	took   wire.Duration // the longest time of the recent ones
-	copyAt wire.Time     // of the next copy, unless the group answers one of them before
+	copyAt wire.Time     // of the next copy, unless the shard answers one of them before
 }
 
 func (r *Request) isStreamed() bool { return len(r.Body) > streamedBytes }

@@ -13,11 +13,11 @@ func copiesOnANarrowLink() (wrong string) {
 	s.Stop(first)
 	var now wire.Time
 	for i := range 3 {
-		small := &Request{Kind: wire.KindSubmit, Group: s.Group(1)}
+		small := &Request{Kind: wire.KindSubmit, Shard: s.Shard(1)}
 		s.Send(now, small)
 		small.Answered(now, 0)
 		s.Stop(small)
-		r := &Request{Kind: wire.KindSubmit, Group: s.Group(1), Body: make([]byte, 100_000)}
+		r := &Request{Kind: wire.KindSubmit, Shard: s.Shard(1), Body: make([]byte, 100_000)}
 		s.Send(now, r)
 		*sent = nil
 		for range 1500 {

@@ -6,7 +6,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// Tally counts the early replies about one transaction at one group. The zero Tally has none.
+// Tally counts the early replies about one transaction at one shard. The zero Tally has none.
 type Tally struct {
 	view         wire.View
 	incarnations []wire.Incarnation // of the members, as the leader of view knows them; nil without an early yes
@@ -21,7 +21,7 @@ type noted struct {
 }
 
 // Yes counts the early yes of the leader of a view. The leader names the incarnations of all
-// members of its group, and with them how many there are.
+// members of its shard, and with them how many there are.
 func (t *Tally) Yes(view wire.View, incarnations []wire.Incarnation) {
 	if n := len(incarnations); n == 0 || n > wire.MaxReplicas || t.incarnations != nil && view < t.view {
 		return
@@ -36,7 +36,7 @@ func (t *Tally) Noted(by wire.ReplicaID, view wire.View, incarnation wire.Incarn
 	}
 }
 
-// Decided reports whether the group has decided: the leader has said yes, and floor(3f/2)+1
+// Decided reports whether the shard has decided: the leader has said yes, and floor(3f/2)+1
 // followers have recorded the transaction in the same view, each in the incarnation that the leader
 // names. In an earlier incarnation a follower may have lost what it had recorded.
 func (t *Tally) Decided() bool {

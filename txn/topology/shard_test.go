@@ -16,11 +16,11 @@ func nodes(n int) []Node {
 	return out
 }
 
-func topology(n, groups, replicas int) *Topology {
+func topology(n, shards, replicas int) *Topology {
 	ns := nodes(n)
 	return &Topology{
-		Cluster: 1, Map: NewMap(uint32(groups)),
-		Nodes: ns, Groups: Place(ns, groups, replicas),
+		Cluster: 1, Map: NewMap(uint32(shards)),
+		Nodes: ns, Groups: Place(ns, shards, replicas),
 	}
 }
 
@@ -45,7 +45,7 @@ func spread(counts map[string]int) int {
 	return hi - lo
 }
 
-func TestPlaceThreeNodesFourGroups(t *testing.T) {
+func TestPlaceThreeNodesFourShards(t *testing.T) {
 	top := topology(3, 4, 3)
 	if err := top.Validate(); err != nil {
 		t.Fatal(err)
@@ -59,7 +59,7 @@ func TestPlaceThreeNodesFourGroups(t *testing.T) {
 	}
 }
 
-func TestPlaceFiveNodesSixGroupsOfThree(t *testing.T) {
+func TestPlaceFiveNodesSixShardsOfThree(t *testing.T) {
 	top := topology(5, 6, 3)
 	if err := top.Validate(); err != nil {
 		t.Fatal(err)
@@ -82,21 +82,21 @@ func TestPlaceIsAlwaysEvenAndValid(t *testing.T) {
 func TestPlaceIsEvenOnEverySmallCluster(t *testing.T) {
 	for n := 1; n <= 10; n++ {
 		for replicas := 1; replicas <= min(n, MaxReplicas); replicas += 2 {
-			for groups := 1; groups <= 3*n; groups++ {
-				checkPlacement(t, n, groups, replicas)
+			for shards := 1; shards <= 3*n; shards++ {
+				checkPlacement(t, n, shards, replicas)
 			}
 		}
 	}
 }
 
-func checkPlacement(t interface{ Fatalf(string, ...any) }, n, groups, replicas int) {
-	top := topology(n, groups, replicas)
+func checkPlacement(t interface{ Fatalf(string, ...any) }, n, shards, replicas int) {
+	top := topology(n, shards, replicas)
 	if err := top.Validate(); err != nil {
-		t.Fatalf("%d nodes, %d groups of %d: %v", n, groups, replicas, err)
+		t.Fatalf("%d nodes, %d groups of %d: %v", n, shards, replicas, err)
 	}
 	carries, leads := load(top)
 	if spread(carries) > 1 || spread(leads) > 1 {
-		t.Fatalf("%d nodes, %d groups of %d: carries %v, leads %v", n, groups, replicas, carries, leads)
+		t.Fatalf("%d nodes, %d groups of %d: carries %v, leads %v", n, shards, replicas, carries, leads)
 	}
 }
 
@@ -157,7 +157,7 @@ func TestValidateReportsEveryMistakeAtOnce(t *testing.T) {
 			{Name: "a", Host: "h", Port: 7000}, {Name: "a", Host: "h", Port: 7100}, {Name: "", Host: "h", Port: 1},
 			{Name: "b", Port: 65535}, {Name: "c", Host: "h"}, {Name: "d", Host: "h", Port: 6999},
 		},
-		Groups: []Group{
+		Groups: []Shard{
 			{Members: []string{"a", "b"}}, {Members: []string{"d", "x", "b"}},
 			{Members: nil}, {Members: []string{"c", "c", "a"}},
 		},
@@ -195,9 +195,9 @@ func TestValidateRefuses(t *testing.T) {
 
 // A shard needs at least one slot.
 func TestAShardHasASlot(t *testing.T) {
-	for groups, good := range map[int]bool{Slots: true, Slots + 1: false} {
-		if err := topology(1, groups, 1).Validate(); (err == nil) != good {
-			t.Errorf("%d shards: %v", groups, err)
+	for shards, good := range map[int]bool{Slots: true, Slots + 1: false} {
+		if err := topology(1, shards, 1).Validate(); (err == nil) != good {
+			t.Errorf("%d shards: %v", shards, err)
 		}
 	}
 }

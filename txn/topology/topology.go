@@ -10,31 +10,31 @@ import (
 )
 
 const (
-	// MaxReplicas bounds the members of a group. The kernel programs unroll loops to this number.
+	// MaxReplicas bounds the members of a shard. The kernel programs unroll loops to this number.
 	MaxReplicas = 9
 	// maxPort is the highest port.
 	maxPort = 65535
 )
 
 // Node is one server process. Port is its discovery endpoint, where clients ask for the topology.
-// The following UDP ports belong to its replicas, one for each group of the cluster.
+// The following UDP ports belong to its replicas, one for each shard of the cluster.
 type Node struct {
 	Name string
 	// Host is the address for other nodes and clients: an IP address, or a name to resolve.
 	Host string
-	// Port is the base port. The replica of group g listens at Port + 1 + g.
+	// Port is the base port. The replica of shard g listens at Port + 1 + g.
 	Port uint16
 }
 
 // replicaPort may return a number above maxPort. A valid topology has no such node.
 func (n Node) replicaPort(g ID) int { return int(n.Port) + 1 + int(g) }
 
-// ReplicaPort returns the port at which the node has its replica of a group, if it has one.
+// ReplicaPort returns the port at which the node has its replica of a shard, if it has one.
 func (n Node) ReplicaPort(g ID) uint16 { return uint16(n.replicaPort(g)) }
 
-// Group lists the names of the nodes that have the group's replicas, in the order of their replica
+// Shard lists the names of the nodes that have the shard's replicas, in the order of their replica
 // IDs. The first one leads view 0.
-type Group struct {
+type Shard struct {
 	Members []string
 }
 
@@ -44,11 +44,11 @@ type Topology struct {
 	Cluster uint64
 	Map     Map
 	Nodes   []Node
-	// Groups has each group at the index that is its number.
-	Groups []Group
+	// Shards has each shard at the index that is its number.
+	Groups []Shard
 }
 
-// ReplicaRef identifies one replica: its group and its replica ID.
+// ReplicaRef identifies one replica: its shard and its replica ID.
 type ReplicaRef struct {
 	Group   ID
 	Replica uint16
@@ -63,23 +63,23 @@ func (t *Topology) Node(name string) (Node, bool) {
 	return t.Nodes[i], true
 }
 
-// ReplicasOn returns the replicas of the named node, in the order of their groups.
+// ReplicasOn returns the replicas of the named node, in the order of their shards.
 func (t *Topology) ReplicasOn(name string) []ReplicaRef {
 	var refs []ReplicaRef
-	for g, group := range t.Groups {
-		if r := slices.Index(group.Members, name); r >= 0 {
+	for g, shard := range t.Groups {
+		if r := slices.Index(shard.Members, name); r >= 0 {
 			refs = append(refs, ReplicaRef{ID(g), uint16(r)})
 		}
 	}
 	return refs
 }
 
-// Replicas returns the number of replicas of the group, or 0 if there is no such group.
-func (t *Topology) Replicas(group ID) int {
-	if int64(group) >= int64(len(t.Groups)) {
+// Replicas returns the number of replicas of the shard, or 0 if there is no such shard.
+func (t *Topology) Replicas(shard ID) int {
+	if int64(shard) >= int64(len(t.Groups)) {
 		return 0
 	}
-	return len(t.Groups[group].Members)
+	return len(t.Groups[shard].Members)
 }
 
 // Endpoint returns the host and port at which a replica listens. ok is false if the topology has no
@@ -93,7 +93,7 @@ func (t *Topology) Endpoint(s ReplicaRef) (host string, port uint16, ok bool) {
 }
 
 // Digest returns a digest of what all nodes must agree on: the shard of each key, and the members
-// of each group in their order. The addresses of nodes are not part of it. It is never 0.
+// of each shard in their order. The addresses of nodes are not part of it. It is never 0.
 func (t *Topology) Digest() uint64 {
 	b := binary.LittleEndian.AppendUint64(nil, t.Map.Version)
 	b = binary.LittleEndian.AppendUint32(b, t.Map.Shards)
@@ -113,7 +113,7 @@ func (t *Topology) Validate() error {
 	v.checkMap()
 	v.checkNodes()
 	for g := range t.Groups {
-		v.checkGroup(ID(g))
+		v.checkShard(ID(g))
 	}
 	v.checkEndpoints()
 	return errors.Join(v.mistakes...)
@@ -167,7 +167,7 @@ func (v *validator) checkNodes() {
 	}
 }
 
-func (v *validator) checkGroup(g ID) {
+func (v *validator) checkShard(g ID) {
 	members := v.t.Groups[g].Members
 	switch n := len(members); {
 	case n == 0 && g > 0 && v.t.Map.Version == ReshardedVersion: // it is removed
@@ -202,8 +202,8 @@ func (v *validator) checkEndpoints() {
 		}
 		taken[base] = n.Name
 	}
-	for g, group := range v.t.Groups {
-		for _, name := range group.Members {
+	for g, shard := range v.t.Groups {
+		for _, name := range shard.Members {
 			n, ok := v.nodes[name]
 			if !ok {
 				continue

@@ -10,7 +10,7 @@ import (
 
 func (m *Member) fields(c coder.Coder) []byte {
 	c.Struct(3)
-	coder.Uint(&c, &m.Group)
+	coder.Uint(&c, &m.Shard)
 	coder.Uint(&c, &m.Generation)
 	coder.Uint(&c, &m.Session)
 	return c.End()

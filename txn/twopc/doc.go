@@ -7,7 +7,7 @@
 // # Protocol
 //
 // The coordinator sends a [Prepare] to each participant. A participant validates the transaction,
-// locks its keys, and votes. The vote is an entry in the log of the participant's group. When all
+// locks its keys, and votes. The vote is an entry in the log of the participant's shard. When all
 // have voted yes, the transaction is committed. The coordinator reports that to its caller and then
 // sends a [Commit] to all participants. If one has voted no, it sends an [Abort].
 //
@@ -34,8 +34,8 @@
 //
 // # Power loss
 //
-// A group can lose the end of its log while others keep running. So a leader gives a vote, an
-// outcome or the answer to an [Inquiry] only when the disks of its group have the state that the
+// A shard can lose the end of its log while others keep running. So a leader gives a vote, an
+// outcome or the answer to an [Inquiry] only when the disks of its shard have the state that the
 // answer describes. Nobody commits before all votes are on disk, and nobody forgets before all
 // commits are. A vote that is lost aborts the transaction everywhere.
 //
@@ -88,9 +88,9 @@
 // The protocol assumes that no datagram arrives later than the session timeout, ten minutes by
 // default.
 //
-// # Groups that lost their data
+// # Shards that lost their data
 //
-// A group that has lost its data begins a new generation. Asked about a transaction of an older
+// A shard that has lost its data begins a new generation. Asked about a transaction of an older
 // generation, it answers "lost", unless it has a record. This answer proves nothing. If another
 // participant knows the outcome, that one counts. Otherwise the transaction is aborted, because
 // only the coordinator could know whether the last vote was a yes. The operator has accepted this

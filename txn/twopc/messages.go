@@ -8,10 +8,10 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// Member identifies a participant of a transaction: the group, its generation as the client knows
+// Member identifies a participant of a transaction: the shard, its generation as the client knows
 // it, and the op that opened the client's session there.
 type Member struct {
-	Group      wire.GroupID
+	Shard      wire.ShardID
 	Generation wire.Generation
 	Session    wire.Op
 }
@@ -21,7 +21,7 @@ type Member struct {
 type Prepare struct {
 	ID       txn.ID
 	LowWater uint64 // the client's low-water mark, see txn.Submit
-	// Members are all participants, in ascending order of group.
+	// Members are all participants, in ascending order of shard.
 	Members []Member
 	Work    txn.Work
 	// Secrets are the hashes of the secrets that prove the outcome.
@@ -64,7 +64,7 @@ type Commit struct {
 // no, a refusal or a withdrawal. There is no other reason to abort.
 type Abort struct {
 	ID      txn.ID
-	Because wire.GroupID
+	Because wire.ShardID
 	// Secret is the transaction's abort secret.
 	Secret Secret
 	// Credential comes from the session.
@@ -103,7 +103,7 @@ type Settle struct {
 	Commit bool
 	Time   txn.Timestamp // of a commit: the largest timestamp of the votes
 	// Because is the participant whose log determined the outcome.
-	Because wire.GroupID
+	Because wire.ShardID
 	// Frozen says that all participants that hold the transaction had frozen it before. Only such a
 	// command ends a frozen transaction.
 	Frozen bool
@@ -124,9 +124,9 @@ type Expire struct {
 // Inquiry asks the leader of another participant for the status of a transaction. If there is no
 // record, it has the same effect as [Resolve].
 type Inquiry struct {
-	// Of is the group that is asked. Generation and Session are those that the transaction names
+	// Of is the shard that is asked. Generation and Session are those that the transaction names
 	// for it.
-	Of         wire.GroupID
+	Of         wire.ShardID
 	Generation wire.Generation
 	Session    wire.Op
 	ID         txn.ID
@@ -179,17 +179,17 @@ type Advance struct {
 	Sure txn.Timestamp
 }
 
-// Level is a command of leaders. It raises the feature level of the group to To.
+// Level is a command of leaders. It raises the feature level of the shard to To.
 type Level struct{ To wire.Level }
 
 // Never is a time after all others.
 const Never = txn.Timestamp(math.MaxInt64)
 
-// RollbackInquiry is a question of a group that has lost the end of its log. It asks the leader of
-// another group what that one has lost, and how far it rolls back. See internal/txn/rollback.
+// RollbackInquiry is a question of a shard that has lost the end of its log. It asks the leader of
+// another shard what that one has lost, and how far it rolls back. See internal/txn/rollback.
 type RollbackInquiry struct {
-	// Of is the group that is asked. Generation is the generation of the group that asks.
-	Of         wire.GroupID
+	// Of is the shard that is asked. Generation is the generation of the shard that asks.
+	Of         wire.ShardID
 	Generation wire.Generation
 	Round      uint32
 }
@@ -202,15 +202,15 @@ type RollbackReply struct {
 	Round  uint32
 	Reason txn.Reason
 	View   wire.View
-	// Generation is the generation of the group that answers.
+	// Generation is the generation of the shard that answers.
 	Generation wire.Generation
-	// Losses are what the group has lost. The last one can change until its cut is final.
+	// Losses are what the shard has lost. The last one can change until its cut is final.
 	Losses []Loss
-	// Level is the feature level on the group's disks, if the question was for that.
+	// Level is the feature level on the shard's disks, if the question was for that.
 	Level wire.Level
 }
 
-// Loss is what a group knows about a loss of the end of its log.
+// Loss is what a shard knows about a loss of the end of its log.
 type Loss struct {
 	// Generation is the one that began afterwards.
 	Generation wire.Generation
@@ -218,7 +218,7 @@ type Loss struct {
 	// prepared then, in the answer to round 0.
 	End      txn.Timestamp
 	Prepared []Vote
-	// Cut is the time from which on the group rolls back, by what it knew in this round. [Never]
+	// Cut is the time from which on the shard rolls back, by what it knew in this round. [Never]
 	// means that it does not.
 	Cut txn.Timestamp
 }
@@ -230,7 +230,7 @@ type Vote struct {
 }
 
 // Rollback is a command of leaders. It removes what was committed or prepared at or after the last
-// of Cuts. A group writes it once after each loss of data, before it serves. Cuts are its answers
+// of Cuts. A shard writes it once after each loss of data, before it serves. Cuts are its answers
 // to the rounds of [RollbackInquiry].
 type Rollback struct {
 	Cuts []txn.Timestamp

@@ -11,7 +11,7 @@ import (
 // Shard 1 gives its slots away at the time 10, and shard 2 at 20. A change of shard 2 has waited
 // for shard 1. When the watch drops that, it must not drop shard 2 with its change, too.
 func TestFormerOwnerStaysUntilItsChangesAreReturned(t *testing.T) {
-	w := New(1, txn.Selection{}, txn.EndOf(1), []Shard{{Group: 0}, {Group: 1}, {Group: 2}})
+	w := New(1, txn.Selection{}, txn.EndOf(1), []Shard{{ID: 0}, {ID: 1}, {ID: 2}})
 	change := txn.Change{Key: []byte("k"), Stamp: txn.Stamp{Time: 15}}
 	if err := w.Add([]Reply{
 		{0, txn.WatchReply{Through: txn.EndOf(20)}}, {1, txn.WatchReply{Through: txn.EndOf(10)}},

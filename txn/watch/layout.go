@@ -23,15 +23,15 @@ func (w *Watch) SetLayout(l *slots.Layout, of slots.Set) error {
 	if after == txn.EndOf(since) && since < math.MaxInt64 {
 		since++
 	}
-	groups, err := l.OwnersSince(of, int64(since))
+	shards, err := l.OwnersSince(of, int64(since))
 	if err != nil {
 		return err
 	}
-	sources := make([]source, len(groups))
+	sources := make([]source, len(shards))
 	w.narrowAt = 0
-	for i, g := range groups {
-		sources[i].Group = g
-		if at := slices.IndexFunc(w.sources, func(s source) bool { return s.Group == g }); at >= 0 {
+	for i, g := range shards {
+		sources[i].ID = g
+		if at := slices.IndexFunc(w.sources, func(s source) bool { return s.ID == g }); at >= 0 {
 			sources[i] = w.sources[at]
 		}
 		f := l.Fact(g)

@@ -22,7 +22,7 @@ func followMove() {
 	retired := slots.Fact{Shard: 1, Version: 8, Changed: 100, Removed: true}
 
 	var w *Watch
-	begin := func(after txn.Stamp) { w = New(1, txn.Selection{}, after, []Shard{{Group: 0}, {Group: 1}}) }
+	begin := func(after txn.Stamp) { w = New(1, txn.Selection{}, after, []Shard{{ID: 0}, {ID: 1}}) }
 	learn := func(want error, facts ...slots.Fact) {
 		if err := w.SetLayout(slots.NewLayout(founding, 3, facts), slot); !errors.Is(err, want) {
 			panic(fmt.Sprintf("the facts %v cause %v, want %v", facts, err, want))
@@ -33,8 +33,8 @@ func followMove() {
 	round := func(want string, settled txn.Timestamp) {
 		var got []string
 		for _, q := range w.Requests() {
-			got = append(got, fmt.Sprintf("%d@%d>%d", uint32(q.Group), uint64(q.Ownership), int64(q.After.Time)))
-			_ = w.Add([]Reply{{q.Group, txn.WatchReply{Through: txn.EndOf(max(settled, q.Need))}}})
+			got = append(got, fmt.Sprintf("%d@%d>%d", uint32(q.ID), uint64(q.Ownership), int64(q.After.Time)))
+			_ = w.Add([]Reply{{q.ID, txn.WatchReply{Through: txn.EndOf(max(settled, q.Need))}}})
 		}
 		if strings.Join(got, " ") != want {
 			panic(fmt.Sprintf("the watch asks %q, want %q", got, want))

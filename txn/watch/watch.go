@@ -36,7 +36,7 @@ import (
 
 // Shard is a shard that is watched.
 type Shard struct {
-	Group wire.GroupID
+	ID wire.ShardID
 	// Generation is the one in which the stamp of the watch was given, if that is Known. Otherwise
 	// the first reply sets it.
 	Generation wire.Generation
@@ -45,20 +45,20 @@ type Shard struct {
 
 // Request is a request for one shard.
 type Request struct {
-	Group wire.GroupID
+	ID wire.ShardID
 	txn.WatchRequest
 }
 
 // Reply is the reply of one shard.
 type Reply struct {
-	Group wire.GroupID
+	ID wire.ShardID
 	txn.WatchReply
 }
 
 // GenerationError means that a shard has lost data. It may have lost commits that the watch has
 // returned, so the watch cannot go on.
 type GenerationError struct {
-	Group    wire.GroupID
+	ID       wire.ShardID
 	Was, Now wire.Generation
 }
 
@@ -81,7 +81,7 @@ type source struct {
 // Watch is the state of one watch. It is not safe for concurrent use.
 type Watch struct {
 	request txn.WatchRequest // After is where the watch began, or took its layout
-	sources []source         // in ascending order of group
+	sources []source         // in ascending order of shard
 	need    txn.Timestamp    // all shards are to settle this time
 	// layout and slots are those of SetLayout. Some sources are needed only up to the time
 	// narrowAt, unless that is 0.
@@ -91,7 +91,7 @@ type Watch struct {
 	wait     wire.Duration
 }
 
-// New returns a watch of the commits after a stamp. The shards must be in ascending order of group,
+// New returns a watch of the commits after a stamp. The shards must be in ascending order of shard,
 // and there must be one. id tells the watch from the other watches of its client.
 func New(id uint64, selected txn.Selection, after txn.Stamp, shards []Shard) *Watch {
 	w := &Watch{request: txn.WatchRequest{Watch: id, Select: selected, After: after}, need: max(after.Time, 1)}
@@ -176,7 +176,7 @@ func (w *Watch) Requests() (requests []Request) {
 		default:
 			q.Need, q.Skip = w.need, uint32(partial)
 		}
-		requests = append(requests, Request{s.Group, q})
+		requests = append(requests, Request{s.ID, q})
 	}
 	return requests
 }
@@ -194,10 +194,10 @@ func (s *source) partial() (n int) {
 func (w *Watch) Add(replies []Reply) error {
 	for i := range replies {
 		r := &replies[i]
-		at, _ := slices.BinarySearchFunc(w.sources, r.Group, func(s source, g wire.GroupID) int { return int(s.Group) - int(g) })
+		at, _ := slices.BinarySearchFunc(w.sources, r.ID, func(s source, g wire.ShardID) int { return int(s.ID) - int(g) })
 		s := &w.sources[at]
 		if s.Known && r.Generation != s.Generation {
-			return &GenerationError{s.Group, s.Generation, r.Generation}
+			return &GenerationError{s.ID, s.Generation, r.Generation}
 		}
 		s.Generation, s.Known, s.more = r.Generation, true, r.More
 		if s.through.Before(r.Through) { // a former leader may be behind

@@ -130,7 +130,7 @@ func (w ways) minus(o ways) ways { return ways{w.fast - o.fast, w.all - o.all} }
 
 func (w ways) share() float64 { return float64(w.fast) / float64(max(1, w.all)) }
 
-// waysOf adds up the entries of the first group on some nodes. What a process has counted is gone
+// waysOf adds up the entries of the first shard on some nodes. What a process has counted is gone
 // when it was killed.
 func waysOf(ctx context.Context, l *netns.Lab, nodes []int) (sum ways, err error) {
 	for _, i := range nodes {

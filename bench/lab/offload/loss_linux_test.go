@@ -10,7 +10,7 @@ import (
 	"github.com/anodekv/anode/shard/offload"
 )
 
-// After an accepted loss of a group's data, all offloads work as before. In the new generation the
+// After an accepted loss of a shard's data, all offloads work as before. In the new generation the
 // ops are too large for a state word, and are counted from the start of the generation. A node that
 // is then killed and restarted recovers.
 func TestOffloadsWorkAfterAnAcceptedLoss(t *testing.T) {
@@ -43,7 +43,7 @@ func TestOffloadsWorkAfterAnAcceptedLoss(t *testing.T) {
 }
 
 // loseAndAccept takes the memory of all nodes at once, except for some survivors, and lets the
-// group go on from what is left.
+// shard go on from what is left.
 func (c *cluster) loseAndAccept(survivors int) {
 	c.tb.Helper()
 	for i := range c.n - survivors {

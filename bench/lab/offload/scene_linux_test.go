@@ -9,7 +9,7 @@ import (
 )
 
 // scene is a cluster whose offloads do all the work, a client of it, faults for its wires, and
-// who leads its first group.
+// who leads its first shard.
 type scene struct {
 	*netns.Lab
 	db        *client.Client

@@ -111,11 +111,11 @@ func (c *cluster) signed() (n uint64) {
 	return n
 }
 
-// Packets that belong to no replica are counted too, by reason: those for a group that nobody here
-// has, and those that do not tell what group they are of.
+// Packets that belong to no replica are counted too, by reason: those for a shard that nobody here
+// has, and those that do not tell what shard they are of.
 func TestWhatIsNobodysIsCounted(t *testing.T) {
 	c := start(t, local.Config{Nodes: 3, Shards: 1, HostOf: own, Offload: offload.On})
-	stray := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Cluster: wire.ClusterID(c.Topology.Cluster), Group: 77, Op: 1}}
+	stray := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Cluster: wire.ClusterID(c.Topology.Cluster), Shard: 77, Op: 1}}
 	packet, err := stray.Append(nil)
 	if err != nil {
 		t.Fatal(err)

@@ -39,10 +39,10 @@ func (s *hosted) countRecoveries() {
 
 // countSettled reads the counters that are in the logs, at the end of a run.
 func (c *cluster) countSettled() {
-	for _, group := range c.groups {
+	for _, shard := range c.shards {
 		var log participant.Counts
 		var applied wire.Op
-		for _, s := range group {
+		for _, s := range shard {
 			s.countRecoveries()
 			if s.engine != nil && s.engine.State().Applied >= applied {
 				applied, log = s.engine.State().Applied, s.engine.Participant().Stats().Counts
@@ -63,12 +63,12 @@ func (c *cluster) countSettled() {
 // expectNonePrepared fails the run if a transaction that is prepared now is not settled in time.
 func (c *cluster) expectNonePrepared() {
 	open := map[*hosted][]txn.ID{}
-	for _, s := range running(c.groups...) {
+	for _, s := range running(c.shards...) {
 		open[s] = s.engine.Participant().Prepared()
 	}
 	bound := c.plan.allow(settleBound)
 	c.w.after(bound, func() {
-		for _, s := range running(c.groups...) {
+		for _, s := range running(c.shards...) {
 			for _, id := range s.engine.Participant().Prepared() {
 				if slices.Contains(open[s], id) {
 					c.w.fail("%v: %v is still prepared %d s after the last fault", s, id, bound/wire.Second)
@@ -80,7 +80,7 @@ func (c *cluster) expectNonePrepared() {
 
 // contradictions reports outcomes that contradict the log.
 func (c *cluster) contradictions() error {
-	for _, s := range running(c.groups...) {
+	for _, s := range running(c.shards...) {
 		if err := s.contradictions(); err != nil {
 			return err
 		}

@@ -67,7 +67,7 @@ func TestResultsAreComparedWithTheRightsOfTheirTime(t *testing.T) {
 	a.set(a.wanted.Get(a.newest[0]), func(r *rights.Record) { r.Rights = rights.Rights{Read: []string{"b"}} })
 	a.confirmed[0] = append(a.confirmed[0], confirmation{at: change, table: a.wanted})
 	a.born["c0-1"], a.born["c0-2"] = change-1, change+1
-	reads := func(key, value string) need { return need{groups: []wire.GroupID{0}, key: key, value: check.Of(value)} }
+	reads := func(key, value string) need { return need{shards: []wire.ShardID{0}, key: key, value: check.Of(value)} }
 	for name, c := range map[string]struct {
 		needs                  []need
 		start                  wire.Time

@@ -16,7 +16,7 @@ import (
 // stay, and the troubled calls must return when their context ends.
 
 const (
-	healthyShard, sickShard wire.GroupID = 0, 1
+	healthyShard, sickShard wire.ShardID = 0, 1
 	// troubleTime is longer than the time to live of the lock.
 	troubleTime  = 3 * wire.Second
 	bystanderTTL = 2 * time.Second
@@ -45,7 +45,7 @@ type bystander struct {
 func newBystander(seed int64, t trouble) *bystander {
 	s := newPlanned(seed, false, Cut{}, func(p *Plan) {
 		p.drawSettings(seed, Mode{Lasting: true})
-		p.Hosts, p.Replicas, p.Groups, p.Clients = 3, 3, 2, 1
+		p.Hosts, p.Replicas, p.Shards, p.Clients = 3, 3, 2, 1
 		p.Window, p.Batch, p.Keep = 64, 1336, 0
 		p.Journal, p.AwaitSync, p.Large, p.OlderLevel, p.Stubborn = false, false, false, false, false
 		p.Kernel = KernelPlan{}
@@ -60,7 +60,7 @@ func newBystander(seed int64, t trouble) *bystander {
 	return b
 }
 
-func (b *bystander) key(g wire.GroupID, name string, i int) string {
+func (b *bystander) key(g wire.ShardID, name string, i int) string {
 	return fmt.Sprint(b.tags[g], name, i)
 }
 

@@ -121,7 +121,7 @@ func (b *bystander) floodWith(ctx context.Context, kinds ...string) {
 func (b *bystander) killShard() {
 	b.lasts = outageTime
 	spared := b.Rand.IntN(b.plan().Replicas + 1)
-	for i, s := range b.c.groups[sickShard] {
+	for i, s := range b.c.shards[sickShard] {
 		if i != spared {
 			s.kill()
 		}
@@ -137,7 +137,7 @@ func (b *bystander) callDeadShard(ctx context.Context) {
 // client.
 func (b *bystander) callSlowShard(ctx context.Context) {
 	each := b.w.between(20*wire.Millisecond, 200*wire.Millisecond)
-	for _, s := range b.c.groups[sickShard] {
+	for _, s := range b.c.shards[sickShard] {
 		b.throttle(s.port, new(wire.Time), func(int) wire.Duration { return each })
 	}
 	b.flood(ctx)
@@ -159,7 +159,7 @@ func (b *bystander) throttle(to *port, freeAt *wire.Time, takes func(bytes int) 
 }
 
 func (b *bystander) callFullShard(ctx context.Context) {
-	for _, s := range b.c.groups[sickShard] {
+	for _, s := range b.c.shards[sickShard] {
 		s.engine.SetMemory(func(int64) int64 { return 1 }, b.c.members(sickShard))
 	}
 	b.flood(ctx)
@@ -175,12 +175,12 @@ func (b *bystander) writeBulk(ctx context.Context) {
 	b.bound = time.Second
 	b.c.net.duplicate = 0
 	var freeAt wire.Time
-	for _, s := range running(b.c.groups...) {
+	for _, s := range running(b.c.shards...) {
 		b.throttle(s.port, &freeAt, func(bytes int) wire.Duration { return wire.Second * wire.Duration(bytes) / bytesPerSecond })
 	}
 	written := 0
 	b.spawn(offered/len(value), func(i int) {
-		if b.mustWait(ctx, b.DB.Put(ctx, b.key(wire.GroupID(i%shards), "bulk", i), value)) {
+		if b.mustWait(ctx, b.DB.Put(ctx, b.key(wire.ShardID(i%shards), "bulk", i), value)) {
 			written += len(value)
 		}
 	})

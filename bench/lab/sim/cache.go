@@ -96,10 +96,10 @@ func (p *program) expectRead(d transport.Datagram) {
 		return
 	}
 	f, _, _, _ := wire.Parse(d.Data)
-	if int(f.Group) >= len(c.groups) {
+	if int(f.Shard) >= len(c.shards) {
 		return
 	}
-	for _, s := range c.groups[f.Group] {
+	for _, s := range c.shards[f.Shard] {
 		if s.offload != nil && s.port.addr == d.Addr && !c.net.cut[[2]int{from.host, s.host.id}] {
 			s.offload.coming = transport.Datagram{Addr: from.addr, Data: bytes.Clone(d.Data)}
 		}
@@ -210,7 +210,7 @@ func (s *hosted) checkHit(request []byte, now wire.Time, calm bool) {
 	c, e := s.c, s.stepped
 	f, _, _, _ := wire.Parse(request)
 	head, _, _ := readcache.ParseHead(f.Body)
-	deposed := c.views[s.group] > s.offload.reads.term.view
+	deposed := c.views[s.shard] > s.offload.reads.term.view
 	leased := e.followedAt.Add(c.plan.Lease) // a lease confirms the leader until it ends
 	switch since := now.Sub(max(leased, e.probedAt)); {
 	case s.offload.reads.table == nil:

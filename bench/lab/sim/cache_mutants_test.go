@@ -29,13 +29,13 @@ func TestMutantsOfTheReadCache(t *testing.T) {
 	leases := func(p *Plan) { p.Lease = 80 * wire.Millisecond }
 	rushes := func(s *simulation) { s.rushes = &rushes{s: s, kind: 1} }
 	catch(t, "entry-survives-write entry-survives-early-reply entry-survives-lock entry-added-while-promised entry-for-absent-key",
-		withReaders(focus{groups: 2, workloads: "registers cells", faults: "clock jump"}))
-	catch(t, "entry-added-while-unsure", withReaders(focus{groups: 2, workloads: "registers hot", faults: "disks hang", adapt: rushes}))
-	catch(t, "entries-survive-shift", withReaders(focus{groups: 1, workloads: "registers", faults: "clock jump"}))
-	catch(t, "entries-survive-move", withReaders(focus{mode: Mode{Moves: true}, groups: 2, workloads: "registers", faults: "clock jump"}))
-	catch(t, "kernel-without-deadline read-ignores-deadline", withReaders(focus{groups: 2, workloads: "registers", faults: "pause isolate"}))
-	catch(t, "read-ignores-lease head-always-asks", withReaders(focus{groups: 2, workloads: "registers", faults: "pause isolate", plan: leases}))
-	catch(t, "hit-unconfirmed read-ignores-end", withReaders(focus{groups: 1, workloads: "registers", faults: "depose"}))
+		withReaders(focus{shards: 2, workloads: "registers cells", faults: "clock jump"}))
+	catch(t, "entry-added-while-unsure", withReaders(focus{shards: 2, workloads: "registers hot", faults: "disks hang", adapt: rushes}))
+	catch(t, "entries-survive-shift", withReaders(focus{shards: 1, workloads: "registers", faults: "clock jump"}))
+	catch(t, "entries-survive-move", withReaders(focus{mode: Mode{Moves: true}, shards: 2, workloads: "registers", faults: "clock jump"}))
+	catch(t, "kernel-without-deadline read-ignores-deadline", withReaders(focus{shards: 2, workloads: "registers", faults: "pause isolate"}))
+	catch(t, "read-ignores-lease head-always-asks", withReaders(focus{shards: 2, workloads: "registers", faults: "pause isolate", plan: leases}))
+	catch(t, "hit-unconfirmed read-ignores-end", withReaders(focus{shards: 1, workloads: "registers", faults: "depose"}))
 	catch(t, "entries-survive-node-users read-ignores-credential tag-is-not-masked answer-is-not-masked",
-		withReaders(focus{mode: Mode{Access: true}, groups: 3, workloads: "registers", faults: "pause"}))
+		withReaders(focus{mode: Mode{Access: true}, shards: 3, workloads: "registers", faults: "pause"}))
 }

@@ -95,12 +95,12 @@ func (c *caller) awaitMove(ctx context.Context) {
 	if !c.s.c.plan.Moves || !c.Chance(0.3) {
 		return
 	}
-	moving := func(g wire.GroupID) bool {
+	moving := func(g wire.ShardID) bool {
 		step, _ := c.s.c.moves.step(g)
 		return step != ""
 	}
 	before := c.process.coord.Layout()
-	for i := 0; i < 30 && c.process.coord.Layout() == before && slices.ContainsFunc(c.s.c.groupIDs(), moving); i++ {
+	for i := 0; i < 30 && c.process.coord.Layout() == before && slices.ContainsFunc(c.s.c.shardIDs(), moving); i++ {
 		env.Sleep(ctx, c.Env, 10*time.Millisecond)
 	}
 	if c.process.coord.Layout() != before { // others may write at the new owner

@@ -79,13 +79,13 @@ func (p *Plan) drawChanges(seed int64, m Mode) {
 	p.Spares = max(5, p.Hosts, p.Replicas+1) + 1 + r.Intn(2) - p.Hosts
 }
 
-// changes watches the members of all groups, and checks them. It knows more than any node.
+// changes watches the members of all shards, and checks them. It knows more than any node.
 type changes struct {
 	c *cluster
 	// facts has all that any node has had on its disk, and present is their layout.
 	facts   directory.Directory
 	present layout
-	groups  []lineage
+	shards  []lineage
 	// plans are those that a node may still follow.
 	plans []directory.Plan
 	// names counts the names that machines have had.
@@ -96,7 +96,7 @@ type changes struct {
 	ambush func(*hosted)
 }
 
-// lineage has the configurations of a group.
+// lineage has the configurations of a shard.
 type lineage struct {
 	// entered are those that a replica has served in, the latest last. proposed are those that a
 	// leader has appended to its log.
@@ -128,8 +128,8 @@ func (ch *changes) learn(d *directory.Directory) {
 	if ch.facts.Merge(d) {
 		ch.present.set(topologyReply(&ch.facts, &ch.facts))
 	}
-	for _, a := range ch.facts.Added[len(ch.groups)-ch.c.plan.Groups:] {
-		ch.c.addGroup()
+	for _, a := range ch.facts.Added[len(ch.shards)-ch.c.plan.Shards:] {
+		ch.c.addShard()
 		ch.addLineage(a.Members)
 		for _, h := range ch.c.hosts {
 			if i := slices.Index(a.Members, h.name); i >= 0 {
@@ -140,9 +140,9 @@ func (ch *changes) learn(d *directory.Directory) {
 	}
 }
 
-// addLineage adds the next group with its first members.
+// addLineage adds the next shard with its first members.
 func (ch *changes) addLineage(members []string) {
-	ch.groups = append(ch.groups, lineage{entered: []*configuration{{names: members, in: map[string]bool{}}}})
+	ch.shards = append(ch.shards, lineage{entered: []*configuration{{names: members, in: map[string]bool{}}}})
 }
 
 // reconfigureIn returns the configuration that an entry proposes, or nil.
@@ -166,9 +166,9 @@ func (k *configuration) same(other *configuration) bool {
 	return k.epoch == other.epoch && slices.Equal(k.names, other.names) && slices.Equal(k.disks, other.disks)
 }
 
-// inspect follows a replica through the configurations of its group.
+// inspect follows a replica through the configurations of its shard.
 func (ch *changes) inspect(s *hosted, now *replica.State) {
-	l, was := &ch.groups[s.group], &s.seen
+	l, was := &ch.shards[s.shard], &s.seen
 	if now.Last != was.Last || now.Epoch != was.Epoch || now.LastNormal != was.LastNormal {
 		s.sealed = nil
 		if !now.Role.Serving && now.Last > now.Chosen {
@@ -189,7 +189,7 @@ func (ch *changes) inspect(s *hosted, now *replica.State) {
 
 // enter checks a replica that has begun to take part in a configuration.
 func (ch *changes) enter(s *hosted, now *replica.State) {
-	c, l, m := ch.c, &ch.groups[s.group], s.engine.Membership()
+	c, l, m := ch.c, &ch.shards[s.shard], s.engine.Membership()
 	promise, _, _ := s.disk.Load()
 	i := slices.IndexFunc(l.entered, func(k *configuration) bool { return k.epoch == now.Epoch })
 	if i < 0 {
@@ -251,7 +251,7 @@ func (ch *changes) follow(s *hosted, l *lineage, next *configuration) {
 
 // checkPublication checks that a majority has entered a configuration that a replica publishes.
 func (ch *changes) checkPublication(s *hosted, m paxos.Membership) {
-	l := &ch.groups[s.group]
+	l := &ch.shards[s.shard]
 	for _, k := range l.entered {
 		if k.epoch == m.Epoch && k.changed && len(k.in) < wire.Majority(len(k.names)) && l.forced != m.Epoch {
 			ch.c.w.fail("%v: publishes %v, and only %v have entered", s, m.Names, k.in)
@@ -261,12 +261,12 @@ func (ch *changes) checkPublication(s *hosted, m paxos.Membership) {
 
 // checkDeletion checks that the latest configuration does not name the disk of a replica.
 func (ch *changes) checkDeletion(s *hosted) {
-	if ch.c.removed(s.group) {
+	if ch.c.removed(s.shard) {
 		ch.c.moves.checkRemoval(s)
 		return
 	}
 	promise, _, _ := s.disk.Load()
-	if k := ch.groups[s.group].latest(); slices.Contains(k.disks, promise.Formation.DiskID) {
+	if k := ch.shards[s.shard].latest(); slices.Contains(k.disks, promise.Formation.DiskID) {
 		ch.c.w.fail("%v: is deleted, and its disk is one of %v in epoch %#x", s, k.names, k.epoch)
 	}
 	if s.learns() {
@@ -282,9 +282,9 @@ func (s *hosted) learns() bool {
 	return written && promise.Replica == paxos.Guest
 }
 
-// phase returns the step of the change that a group is in.
-func (ch *changes) phase(g wire.GroupID) phase {
-	k, some := ch.groups[g].latest(), func(is func(*hosted) bool) bool { return slices.ContainsFunc(ch.c.groups[g], is) }
+// phase returns the step of the change that a shard is in.
+func (ch *changes) phase(g wire.ShardID) phase {
+	k, some := ch.shards[g].latest(), func(is func(*hosted) bool) bool { return slices.ContainsFunc(ch.c.shards[g], is) }
 	switch {
 	case k.changed && k.epoch > ch.facts.Shard(g).Epoch:
 		return entering
@@ -304,7 +304,7 @@ func (ch *changes) phase(g wire.GroupID) phase {
 func (ch *changes) countKill(h *host) {
 	for _, s := range running(h.hosted) {
 		ch.c.moves.countKill(s)
-		if p := ch.phase(s.group); p != unchanging && s.seen.Role.Leads {
+		if p := ch.phase(s.shard); p != unchanging && s.seen.Role.Leads {
 			ch.c.situations[p.leaderDies()]++
 		}
 	}
@@ -312,7 +312,7 @@ func (ch *changes) countKill(h *host) {
 
 // countPowerCut counts the situation in which a replica loses power.
 func (ch *changes) countPowerCut(s *hosted) {
-	if k := ch.groups[s.group].latest(); ch.phase(s.group) == sealing || k.changed && len(k.in) < len(k.names) {
+	if k := ch.shards[s.shard].latest(); ch.phase(s.shard) == sealing || k.changed && len(k.in) < len(k.names) {
 		ch.c.situations[changePowerCut]++
 	}
 }
@@ -337,13 +337,13 @@ func (ch *changes) unrest() string {
 			return fmt.Sprintf("%s has other facts than the first node", h.name)
 		}
 	}
-	for g, group := range ch.c.groups {
-		if ch.c.removed(wire.GroupID(g)) {
+	for g, shard := range ch.c.shards {
+		if ch.c.removed(wire.ShardID(g)) {
 			continue
 		}
-		fact, k := first.Shard(wire.GroupID(g)), ch.groups[g].latest()
-		done := fact.Epoch == k.epoch && directory.SameMembers(fact.Members, first.Wanted(fact.ID)) && len(group) == len(k.names)
-		for _, s := range group {
+		fact, k := first.Shard(wire.ShardID(g)), ch.shards[g].latest()
+		done := fact.Epoch == k.epoch && directory.SameMembers(fact.Members, first.Wanted(fact.ID)) && len(shard) == len(k.names)
+		for _, s := range shard {
 			done = done && s.engine != nil && s.seen.Epoch == k.epoch && (s.sealed == nil || s.sealed.epoch <= k.epoch) && !s.seen.Role.Pausing
 		}
 		if !done {
@@ -360,12 +360,12 @@ func (ch *changes) describe() (text string) {
 			text += fmt.Sprintf("\n  host %d does not run as %s", h.id, h.name)
 		}
 	}
-	for g, group := range ch.c.groups {
-		fact, k := ch.facts.Shards[g], ch.groups[g].latest()
+	for g, shard := range ch.c.shards {
+		fact, k := ch.facts.Shards[g], ch.shards[g].latest()
 		text += fmt.Sprintf("\n  shard %d: entered %v in epoch %#x, published %v in epoch %#x, wanted %v",
 			g, k.names, k.epoch, fact.Members, fact.Epoch, ch.facts.Wanted(fact.ID))
 		text += ch.c.moves.describe(fact.ID)
-		for _, s := range running(group) {
+		for _, s := range running(shard) {
 			st, change := s.engine.State(), s.engine.Change()
 			text += fmt.Sprintf("\n    %s: %v, %v in view %#x, chosen %#x of %#x, lost %v, waits for %v %v",
 				s.host.name, st.Stage, st.Status, uint64(st.Promised), uint64(st.Chosen), uint64(st.Last), s.lost, change.Waits, change.Nodes)

@@ -80,10 +80,10 @@ func (v *rival) run(ctx context.Context) {
 
 // contend lets the rivals run for a while on a network that loses nothing, and returns what they
 // did when all had warmed up.
-func contend(t *testing.T, groups int, oneWay wire.Duration) *tally {
+func contend(t *testing.T, shards int, oneWay wire.Duration) *tally {
 	w := newWorld(1)
 	plan := Plan{
-		Hosts: 3, Replicas: 3, Groups: groups, Clients: rivals, Window: 64, Batch: 1336,
+		Hosts: 3, Replicas: 3, Shards: shards, Clients: rivals, Window: 64, Batch: 1336,
 		Retention: wire.Second, Garbage: 4 << 20,
 	}
 	s := &simulation{w: w, c: newCluster(w, plan), healed: true, nemesis: &nemesis{}}
@@ -107,24 +107,24 @@ func contend(t *testing.T, groups int, oneWay wire.Duration) *tally {
 }
 
 func TestSlowContentionCostsLessThanOneRetryPerCommit(t *testing.T) {
-	for _, groups := range []int{1, 3} {
+	for _, shards := range []int{1, 3} {
 		for _, oneWay := range []wire.Duration{40 * wire.Microsecond, 200 * wire.Microsecond} {
-			got := contend(t, groups, oneWay)
+			got := contend(t, shards, oneWay)
 			if got.commits == 0 {
 				t.Fatal("nothing commits")
 			}
 			perCommit := float64(got.retries) / float64(got.commits)
 			t.Logf("%d groups, %d us one way: %d commits in half a second, %.2f retries per commit; median %d us, p99 %d us, longest %d us",
-				groups, oneWay/wire.Microsecond, got.commits, perCommit, got.took[len(got.took)/2]/wire.Microsecond,
+				shards, oneWay/wire.Microsecond, got.commits, perCommit, got.took[len(got.took)/2]/wire.Microsecond,
 				got.took[len(got.took)*99/100]/wire.Microsecond, got.took[len(got.took)-1]/wire.Microsecond)
 			// In one shard a transaction waits at most once for each rival, whose turn takes two
 			// round trips and some time to compute.
 			const compute = 300 * wire.Microsecond
-			if longest := got.took[len(got.took)-1]; groups == 1 && longest > rivals*(4*oneWay+compute) {
+			if longest := got.took[len(got.took)-1]; shards == 1 && longest > rivals*(4*oneWay+compute) {
 				t.Errorf("%d us one way: a transaction took %d us", oneWay/wire.Microsecond, longest/wire.Microsecond)
 			}
 			if perCommit >= 1 {
-				t.Errorf("%d groups, %d us one way: %.2f retries per commit", groups, oneWay/wire.Microsecond, perCommit)
+				t.Errorf("%d groups, %d us one way: %.2f retries per commit", shards, oneWay/wire.Microsecond, perCommit)
 			}
 		}
 	}

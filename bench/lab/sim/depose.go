@@ -131,10 +131,10 @@ func (d *deposal) directs(c *oldClient) bool {
 func (d *deposal) pause() bool {
 	c := d.n.c
 	g, owned := d.reader.coord.Layout().Of([]byte(d.key))
-	if !owned || int(g) >= len(c.groups) {
+	if !owned || int(g) >= len(c.shards) {
 		return false
 	}
-	for _, s := range running(c.groups[g]) {
+	for _, s := range running(c.shards[g]) {
 		if view, incarnations, _ := s.engine.Core().Followed(); incarnations != nil && !s.host.paused {
 			d.leader, d.view, d.incarnations = s, view, slices.Clone(incarnations)
 			s.host.paused = true
@@ -155,7 +155,7 @@ func (d *deposal) sent(c *driver, m *coordinator.Outgoing) {
 	switch {
 	case m.Kind == wire.KindConfirm && d.leader == nil:
 		d.old = q
-	case !d.stale || d.nonce != 0 || m.To.Group != d.leader.group:
+	case !d.stale || d.nonce != 0 || m.To.Shard != d.leader.shard:
 	case m.Kind == wire.KindRead && txn.ReadRequestBody.Decode(m.Body, &r) == nil:
 		d.nonce = r.Nonce
 	case m.Kind == wire.KindConfirm && d.deaf:
@@ -189,7 +189,7 @@ func (d *deposal) mislead(q wire.Confirmation) {
 			continue
 		}
 		for range 2 {
-			c.coord.Step(c.now(), coordinator.Target{Group: d.leader.group, Replica: wire.ReplicaID(r)}, wire.KindConfirmed, a.Append(nil))
+			c.coord.Step(c.now(), coordinator.Target{Shard: d.leader.shard, Replica: wire.ReplicaID(r)}, wire.KindConfirmed, a.Append(nil))
 		}
 	}
 	c.plan()
@@ -200,7 +200,7 @@ func (d *deposal) forge(r wire.ReplicaID, a *wire.Confirmation) {
 	ticket := d.reader.ticket.cipher.Keys().Ticket()
 	own := wire.Ticket{Credential: ticket.Credential + 1, Random: ticket.Random}
 	key := seal.NoteKey(seal.TicketKey(d.leader.host.setting.secrets.NoteMaster(), own), founding)
-	f := wire.Frame{Header: wire.Header{Kind: wire.KindConfirmed, Cluster: d.n.c.clusterID(), Group: d.leader.group, Sender: r}, Body: a.Append(nil)}
+	f := wire.Frame{Header: wire.Header{Kind: wire.KindConfirmed, Cluster: d.n.c.clusterID(), Shard: d.leader.shard, Sender: r}, Body: a.Append(nil)}
 	d.reader.receive(transport.Datagram{Data: seal.AppendSigned(nil, &f, ticket, key)})
 }
 
@@ -213,8 +213,8 @@ func (d *deposal) hides(c *driver, from wire.Addr, f *wire.Frame) bool {
 		return false
 	}
 	var r txn.ReadReply
-	if f.Kind == wire.KindReadReply && txn.ReadReplyBody.Decode(f.Body, &r) == nil && r.Nonce == d.nonce && f.Group == d.leader.group {
-		if t, _ := short.ParseTerms(r.Terms); t.Unconfirmed && t.View == d.view && d.n.c.views[f.Group] > d.view {
+	if f.Kind == wire.KindReadReply && txn.ReadReplyBody.Decode(f.Body, &r) == nil && r.Nonce == d.nonce && f.Shard == d.leader.shard {
+		if t, _ := short.ParseTerms(r.Terms); t.Unconfirmed && t.View == d.view && d.n.c.views[f.Shard] > d.view {
 			d.n.c.situations[readDeposed]++
 			if f.Ticket.Credential != 0 && d.slept > rights.ConfirmedFor*11/10 {
 				c.s.w.fail("%v answers a user, and nobody has confirmed its rights for long", d.leader)

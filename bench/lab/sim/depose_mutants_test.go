@@ -12,7 +12,7 @@ import (
 // runRaces runs a seed in which reads often meet early decisions, and questions meet fences.
 func runRaces(seed int64) error {
 	s := newPlanned(seed, false, Cut{Faults: 3 * wire.Second}, func(p *Plan) {
-		p.Hosts, p.Replicas, p.Groups, p.Clients, p.Registers, p.Accounts, p.Faults = 3, 3, 2, 8, 2, 4, 3*wire.Second
+		p.Hosts, p.Replicas, p.Shards, p.Clients, p.Registers, p.Accounts, p.Faults = 3, 3, 2, 8, 2, 4, 3*wire.Second
 		p.Early, p.AwaitSync, p.Large, p.OlderLevel, p.Lease, p.Crowd = true, false, false, false, 0, 0
 		p.Kernel = KernelPlan{Offloads: replica.AllOffloads, Log: 32, Switched: true, Rivals: 0.5}
 	})

@@ -14,7 +14,7 @@ import (
 func runDeposals(seed int64, m Mode) (Report, error) {
 	return guarded(seed, func() (Report, error) {
 		s := newPlanned(seed, false, Cut{Faults: 4 * wire.Second}, func(p *Plan) {
-			p.Groups, p.Crowd, p.Large, p.OlderLevel, p.Faults = 1, 0, false, false, 4*wire.Second
+			p.Shards, p.Crowd, p.Large, p.OlderLevel, p.Faults = 1, 0, false, false, 4*wire.Second
 			if p.Hosts, p.Replicas = 5, 3+2*int(seed%2); seed%4 != 0 {
 				p.Lease = 0
 			}

@@ -24,7 +24,7 @@ const (
 // time they work for a while, because writes wait for them.
 func (n *nemesis) hangDisks() func() {
 	hangs := func(s *hosted) bool { return s.journal.hangs }
-	if slices.ContainsFunc(slices.Concat(n.c.groups...), hangs) {
+	if slices.ContainsFunc(slices.Concat(n.c.shards...), hangs) {
 		return nil
 	}
 	return n.onSomeHosts(func(s *hosted, hangs bool) { s.journal.hangs = hangs })
@@ -104,7 +104,7 @@ func (n *nemesis) killMany() func() {
 }
 
 // mayKill reports whether hosts can be killed without a loss. At most f hosts may have lost their
-// state at the same time, because a group without a majority loses data.
+// state at the same time, because a shard without a majority loses data.
 func (c *cluster) mayKill(victims ...*host) bool {
 	if c.changes != nil {
 		return c.changes.tolerates(victims, func(s *hosted) bool { return !c.plan.Journal || !s.complete() })

@@ -25,8 +25,8 @@ func storedWithoutAMessage() error {
 	s.startCallers(0)
 	waited := 0
 	s.w.run(wire.Time(10*wire.Second), func() bool {
-		for _, group := range s.c.groups {
-			for _, f := range group {
+		for _, shard := range s.c.shards {
+			for _, f := range shard {
 				if waited < enough && f.offload != nil && len(f.inbox) == 0 && !f.turning && f.offload.slot.Pending() > 0 && !f.offload.slot.State.Fenced() {
 					before := f.replica.Offload()
 					f.turn()

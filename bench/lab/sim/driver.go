@@ -140,25 +140,25 @@ func (d *driver) step(addr wire.Addr, f *wire.Frame) {
 		return
 	}
 	if d.follows {
-		d.coord.Saw(d.now(), f.Group, f.View)
-	} else if int(f.Sender) >= d.layout.replicas(f.Group) {
+		d.coord.Saw(d.now(), f.Shard, f.View)
+	} else if int(f.Sender) >= d.layout.replicas(f.Shard) {
 		return
 	}
-	from := coordinator.Target{Group: f.Group, Replica: f.Sender}
+	from := coordinator.Target{Shard: f.Shard, Replica: f.Sender}
 	d.coord.Proved(d.now(), from, f.Kind, f.Chosen)
 	d.coord.Step(d.now(), from, f.Kind, f.Body)
 }
 
 func (d *driver) send(m *coordinator.Outgoing) {
-	c, g := d.s.c, m.To.Group
+	c, g := d.s.c, m.To.Shard
 	if int(m.To.Replica) >= d.layout.replicas(g) || !d.layout.addrs[g][m.To.Replica].IsValid() {
-		return // the group has become smaller, or the node has no address
+		return // the shard has become smaller, or the node has no address
 	}
 	if c.changes != nil && !d.follows && d.layout.differs(&c.changes.present, g) {
 		c.situations[clientOutdated]++
 	}
 	d.s.nemesis.deposal.sent(d, m)
-	header := wire.Header{Kind: m.Kind, Cluster: c.clusterID(), Group: g, View: m.View, Chosen: m.Proof, Sender: wire.ClientSender}
+	header := wire.Header{Kind: m.Kind, Cluster: c.clusterID(), Shard: g, View: m.View, Chosen: m.Proof, Sender: wire.ClientSender}
 	if err := d.ticket.put(d.out, d.layout.addrs[g][m.To.Replica], &wire.Frame{Header: header, Body: m.Body}); err != nil {
 		c.w.fail("client %d: %v", d.id, err)
 	}

@@ -29,13 +29,13 @@ func TestSlowTheSourceDiesAfterKeysAreDropped(t *testing.T) {
 		s.w.run(wire.Time(wire.Second/2), func() bool { return false })
 		s.stopping, s.healed = true, true
 		await("rest", s.quiet)
-		group := s.c.groups[0]
-		source := group[1] // the next leader; see cutPowerTwice for why the others need a snapshot
+		shard := s.c.shards[0]
+		source := shard[1] // the next leader; see cutPowerTwice for why the others need a snapshot
 		for source.journal.disk.base < source.engine.State().Applied {
 			source.journal.checkpoint()
 		}
 		s.restartAll()
-		if !s.w.run(s.w.now.Add(2*wire.Second), func() bool { return slices.ContainsFunc(group, (*hosted).dropped) }) {
+		if !s.w.run(s.w.now.Add(2*wire.Second), func() bool { return slices.ContainsFunc(shard, (*hosted).dropped) }) {
 			continue
 		}
 		s.w.run(s.w.now.Add(wire.Duration(point*point)*20*wire.Microsecond), func() bool { return false })
@@ -44,7 +44,7 @@ func TestSlowTheSourceDiesAfterKeysAreDropped(t *testing.T) {
 		}
 		s.c.kill(source.host)
 		await("leader", func() bool {
-			return slices.ContainsFunc(running(group), func(x *hosted) bool { return x.engine.State().Role.Serving })
+			return slices.ContainsFunc(running(shard), func(x *hosted) bool { return x.engine.State().Role.Serving })
 		})
 		source.host.wipe() // so it copies the new leader
 		s.c.start(source.host)

@@ -51,7 +51,7 @@ type expiries struct {
 	// time to live.
 	sightings []sighting
 	lives     map[string]bool
-	steps     map[wire.GroupID]*steps
+	steps     map[wire.ShardID]*steps
 	// livesUntil is the true time before which a value with a time to live must not expire.
 	livesUntil map[string]wire.Time
 	// leaps is the sum of the leaps of all boot-time clocks.
@@ -62,7 +62,7 @@ func newExpiries() expiries {
 	type times = map[string]txn.Timestamp
 	return expiries{
 		byValue: times{}, swept: times{}, needed: times{},
-		lives: map[string]bool{}, livesUntil: map[string]wire.Time{}, steps: map[wire.GroupID]*steps{},
+		lives: map[string]bool{}, livesUntil: map[string]wire.Time{}, steps: map[wire.ShardID]*steps{},
 	}
 }
 
@@ -137,7 +137,7 @@ func (r *expiringRun) use(ctx context.Context) error {
 
 // wallOf returns the time that the leader of a key's shard assumes, or 0 if there is none.
 func (c *cluster) wallOf(key string) txn.Timestamp {
-	for _, s := range c.groups[c.groupOf([]byte(key))] {
+	for _, s := range c.shards[c.shardOf([]byte(key))] {
 		if s.engine != nil && s.engine.Wall() != 0 {
 			return txn.Timestamp(s.engine.Core().Wall(s.host.clock.read(c.w.now).Now))
 		}
@@ -226,7 +226,7 @@ func (c *cluster) checkSweeps(s *hosted) {
 			continue // a move has deleted it
 		}
 		v, at := &versions[last-1], versions[last].Time
-		if wall, expires := c.latestWall(s.group), c.expiryAt(s.group, v, versions[last].At.Op); expires > min(at, wall) {
+		if wall, expires := c.latestWall(s.shard), c.expiryAt(s.shard, v, versions[last].At.Op); expires > min(at, wall) {
 			c.w.fail("%v: %q expires at %d, and is deleted at %d; the wall clocks show at most %d", s, key, expires, at, wall)
 		}
 		// A transaction that finds the key absent writes nothing, and is never prepared.
@@ -252,9 +252,9 @@ func laterSnapshots(locks participant.Locks, key []byte, after txn.Timestamp) []
 	})
 }
 
-// latestWall bounds the time that a leader of a group can have assumed. The clock that has been
+// latestWall bounds the time that a leader of a shard can have assumed. The clock that has been
 // furthest ahead does not count. A leader continues the others with its own boot-time clock.
-func (c *cluster) latestWall(g wire.GroupID) txn.Timestamp {
+func (c *cluster) latestWall(g wire.ShardID) txn.Timestamp {
 	var skews []int64
 	for _, h := range c.hosts {
 		if s := h.seats[g]; s != nil && s.self != paxos.Guest { // it is or was a member
@@ -262,7 +262,7 @@ func (c *cluster) latestWall(g wire.GroupID) txn.Timestamp {
 		}
 	}
 	slices.Sort(skews)
-	if c.plan.Replicas > 1 { // else one clock was all that the group had
+	if c.plan.Replicas > 1 { // else one clock was all that the shard had
 		skews = skews[:len(skews)-1]
 	}
 	return txn.Timestamp(epoch + int64(c.w.now)*(1000+maxRate)/1000 + int64(c.expiries.leaps) + skews[len(skews)-1])
@@ -280,7 +280,7 @@ func (s *hosted) expiringKey() string {
 
 // judgeExpiry waits until all expiring keys are gone, and compares the recorded times.
 func (s *simulation) judgeExpiry() error {
-	for _, h := range slices.Concat(s.c.groups...) {
+	for _, h := range slices.Concat(s.c.shards...) {
 		for end := s.w.now.Add(s.healing()); h.expiringKey() != "" && s.w.failed == nil; s.wait(lookEvery) {
 			if s.w.now > end {
 				s.w.fail("%v: %s still exists", h, h.expiringKey())

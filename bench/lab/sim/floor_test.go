@@ -29,14 +29,14 @@ const (
 type blackout struct {
 	*simulation
 	cuts []wire.Time
-	// before has the epochs of the groups at the last power cut.
+	// before has the epochs of the shards at the last power cut.
 	before []wire.Epoch
 	// missing is the host that starts last, or nil.
 	missing *host
 }
 
 // All hosts lose power while their logs are below the floor, and come back with this version. The
-// groups raise their levels and serve, also without one of the hosts, and also if the power fails
+// shards raise their levels and serve, also without one of the hosts, and also if the power fails
 // again in the middle of that.
 func TestSlowAStartBelowTheFloor(t *testing.T) {
 	without := 0
@@ -58,7 +58,7 @@ const blackoutSeeds = int64(feature.Oldest - 1)
 func runBlackout(seed int64) (Report, error) {
 	return guarded(seed, func() (Report, error) {
 		p := &blackout{simulation: newPlanned(seed, false, Cut{}, func(p *Plan) {
-			p.Groups, p.Journal, p.AwaitSync = min(max(p.Groups, 2), 3), true, false
+			p.Shards, p.Journal, p.AwaitSync = min(max(p.Shards, 2), 3), true, false
 			p.storedLevel = feature.First + wire.Level(seed%blackoutSeeds)
 		})}
 		return p.finish(p.play())
@@ -99,8 +99,8 @@ func (p *blackout) play() error {
 	return p.judge()
 }
 
-// serveAgain waits until the groups serve after the second power cut, and starts the missing host.
-// A group needs this host if the power failed while the group was beginning again with it.
+// serveAgain waits until the shards serve after the second power cut, and starts the missing host.
+// A shard needs this host if the power failed while the shard was beginning again with it.
 func (p *blackout) serveAgain() error {
 	serve := p.w.run(p.w.now.Add(healing), p.serves)
 	switch {
@@ -120,10 +120,10 @@ func (p *blackout) serveAgain() error {
 	return nil
 }
 
-// forming reports whether a group waits to begin again as it was decided before.
+// forming reports whether a shard waits to begin again as it was decided before.
 func (p *blackout) forming() bool {
-	for _, group := range p.c.groups {
-		for _, s := range group {
+	for _, shard := range p.c.shards {
+		for _, s := range shard {
 			if s.engine != nil && s.engine.State().Status == paxos.Forming {
 				return true
 			}
@@ -136,7 +136,7 @@ func (p *blackout) forming() bool {
 // cut may take back. At first leaders still reply early, and only records have these transactions.
 // It returns the host of a leader.
 func (p *blackout) separate() *host {
-	leader := p.c.groups[0][int(p.c.views[0])%p.plan().Replicas].host
+	leader := p.c.shards[0][int(p.c.views[0])%p.plan().Replicas].host
 	for h := range p.c.hosts {
 		p.c.net.isolate(map[int]bool{h: true}, len(p.c.hosts), false, true)
 	}
@@ -150,7 +150,7 @@ func (p *blackout) cutPower(late *host) {
 	p.c.net.heal()
 	p.cuts, p.memory.void = append(p.cuts, p.w.now), true
 	p.before = slices.Clone(p.c.epochs)
-	for g := range p.c.groups {
+	for g := range p.c.shards {
 		p.c.decided[g], _ = max(p.c.decided[g], p.c.epochs[g]).Next()
 	}
 	p.missing = late
@@ -170,12 +170,12 @@ func (p *blackout) cutPower(late *host) {
 	}
 }
 
-// serves reports whether each group has a leader in a new generation that has rolled back, and
+// serves reports whether each shard has a leader in a new generation that has rolled back, and
 // has reached the floor.
 func (p *blackout) serves() bool {
-	for g, group := range p.c.groups {
+	for g, shard := range p.c.shards {
 		serving := false
-		for _, s := range group {
+		for _, s := range shard {
 			if s.engine != nil {
 				now := s.engine.State()
 				serving = serving || now.Role.Serving && now.Epoch > p.before[g] &&
@@ -189,10 +189,10 @@ func (p *blackout) serves() bool {
 	return true
 }
 
-// countMerged counts what the groups have merged since they began again.
+// countMerged counts what the shards have merged since they began again.
 func (p *blackout) countMerged() {
-	for _, group := range p.c.groups {
-		for _, s := range group {
+	for _, shard := range p.c.shards {
+		for _, s := range shard {
 			if s.engine != nil {
 				p.c.situations[coldMerged] += int(s.engine.State().Merged)
 			}
@@ -201,7 +201,7 @@ func (p *blackout) countMerged() {
 }
 
 // forgive makes the outcomes unknown that were reported shortly before the power cut. What such a
-// transaction has read may be lost, too. So may the reason for which it was aborted, and a group
+// transaction has read may be lost, too. So may the reason for which it was aborted, and a shard
 // may still have the transaction and commit it.
 func (p *blackout) forgive() {
 	for i := range p.simulation.history {

@@ -16,7 +16,7 @@ import (
 // mistakes within a few seeds, whatever changes the traces.
 type focus struct {
 	mode      Mode
-	groups    int
+	shards    int
 	workloads string
 	faults    string // "" is all
 	plan      func(*Plan)
@@ -27,7 +27,7 @@ func (f focus) run(seed int64) error {
 	const length = 2 * wire.Second
 	_, err := guarded(seed, func() (Report, error) {
 		s := newPlanned(seed, false, Cut{Faults: length}, func(p *Plan) {
-			p.Hosts, p.Replicas, p.Groups, p.Clients, p.Crowd = 3, 3, f.groups, 5, 0
+			p.Hosts, p.Replicas, p.Shards, p.Clients, p.Crowd = 3, 3, f.shards, 5, 0
 			p.Large, p.OlderLevel, p.Kernel = false, false, KernelPlan{}
 			f.mode.plan(seed, p)
 			p.Faults = length
@@ -69,10 +69,10 @@ func catch(t *testing.T, names string, run func(seed int64) error) {
 
 // Seeds of the usual kind find these, too, but only one in ten or twenty does.
 func TestMutantsOfRarePlans(t *testing.T) {
-	catch(t, "floor-stays", focus{groups: 1, workloads: "wander", faults: "loss burst", plan: forgetQuickly}.run)
+	catch(t, "floor-stays", focus{shards: 1, workloads: "wander", faults: "loss burst", plan: forgetQuickly}.run)
 	catch(t, "plain-store", runRaces)
-	catch(t, "released-unsaved claimed-unsaved lags-acknowledged", focus{groups: 2, workloads: "registers", plan: pinEntries}.run)
-	catch(t, "paused-acknowledges", focus{groups: 2, workloads: "registers", faults: "pause", plan: pinEntries}.run)
+	catch(t, "released-unsaved claimed-unsaved lags-acknowledged", focus{shards: 2, workloads: "registers", plan: pinEntries}.run)
+	catch(t, "paused-acknowledges", focus{shards: 2, workloads: "registers", faults: "pause", plan: pinEntries}.run)
 }
 
 // forgetQuickly lets shards drop old versions and tombstones at once.

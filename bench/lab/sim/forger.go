@@ -69,41 +69,41 @@ func (x *stranger) overhear(m *wire.Frame) {
 		var r twopc.Resolve
 		if twopc.ResolveBody.Decode(m.Body, &r) == nil && r.Withdraw != (twopc.Secret{}) {
 			x.forge(r.ID, []twopc.Secret{r.Withdraw}) // binding votes may have ignored the withdrawal
-			x.send(m.Group, m.Kind, append([]byte(nil), m.Body...))
+			x.send(m.Shard, m.Kind, append([]byte(nil), m.Body...))
 		}
 	case wire.KindCommit:
 		var c twopc.Commit
 		if twopc.CommitBody.Decode(m.Body, &c) == nil {
-			x.send(x.group(), wire.KindAbort, twopc.AbortBody.Append(nil, &twopc.Abort{ID: c.ID, Because: m.Group, Secret: c.Secret, Credential: x.ticket.credential}))
-			x.send(x.group(), m.Kind, append([]byte(nil), m.Body...)) // a copy elsewhere says nothing new
+			x.send(x.shard(), wire.KindAbort, twopc.AbortBody.Append(nil, &twopc.Abort{ID: c.ID, Because: m.Shard, Secret: c.Secret, Credential: x.ticket.credential}))
+			x.send(x.shard(), m.Kind, append([]byte(nil), m.Body...)) // a copy elsewhere says nothing new
 		}
 	case wire.KindAbort:
 		var a twopc.Abort
 		if twopc.AbortBody.Decode(m.Body, &a) == nil {
-			x.send(x.group(), wire.KindCommit, twopc.CommitBody.Append(nil, &twopc.Commit{ID: a.ID, Secret: a.Secret, Credential: x.ticket.credential}))
+			x.send(x.shard(), wire.KindCommit, twopc.CommitBody.Append(nil, &twopc.Commit{ID: a.ID, Secret: a.Secret, Credential: x.ticket.credential}))
 		}
 	}
 }
 
-// forge sends a commit to one group and an abort to another.
+// forge sends a commit to one shard and an abort to another.
 func (x *stranger) forge(id txn.ID, secrets []twopc.Secret) {
 	secret := secrets[x.rand.Intn(len(secrets))]
-	x.send(x.group(), wire.KindCommit, twopc.CommitBody.Append(nil, &twopc.Commit{ID: id, Secret: secret, Credential: x.ticket.credential}))
-	x.send(x.group(), wire.KindAbort, twopc.AbortBody.Append(nil, &twopc.Abort{ID: id, Because: x.group(), Secret: secret, Credential: x.ticket.credential}))
+	x.send(x.shard(), wire.KindCommit, twopc.CommitBody.Append(nil, &twopc.Commit{ID: id, Secret: secret, Credential: x.ticket.credential}))
+	x.send(x.shard(), wire.KindAbort, twopc.AbortBody.Append(nil, &twopc.Abort{ID: id, Because: x.shard(), Secret: secret, Credential: x.ticket.credential}))
 }
 
-func (x *stranger) group() wire.GroupID { return wire.GroupID(x.rand.Intn(len(x.s.c.groups))) }
+func (x *stranger) shard() wire.ShardID { return wire.ShardID(x.rand.Intn(len(x.s.c.shards))) }
 
-// send sends a request to all replicas of a group after a short random delay. It can arrive before
+// send sends a request to all replicas of a shard after a short random delay. It can arrive before
 // or after the request that it contradicts.
-func (x *stranger) send(g wire.GroupID, kind wire.Kind, body []byte) {
+func (x *stranger) send(g wire.ShardID, kind wire.Kind, body []byte) {
 	x.s.c.situations[strangerForged]++
 	x.s.w.after(wire.Duration(x.rand.Int63n(int64(3*wire.Millisecond))), func() {
 		out := transport.NewOutbox(1400)
 		for _, to := range x.s.c.peers(g) {
 			f := wire.Frame{
 				Header: wire.Header{
-					Kind: kind, Cluster: x.s.c.clusterID(), Group: g, Chosen: x.proofs[to], Sender: wire.ClientSender,
+					Kind: kind, Cluster: x.s.c.clusterID(), Shard: g, Chosen: x.proofs[to], Sender: wire.ClientSender,
 				},
 				Body: body,
 			}

@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-// Situations of new groups, and of replicas that have lost their state or their disk.
+// Situations of new shards, and of replicas that have lost their state or their disk.
 const (
 	founded      = "replica that formed its group"
 	foundedLate  = "founding member that joined after the first entries"
@@ -21,7 +21,7 @@ const (
 )
 
 // powerUp starts the hosts for the first time, one after another. In some runs a disk fails while
-// the groups are being formed.
+// the shards are being formed.
 func (c *cluster) powerUp() {
 	last := wire.Duration(0)
 	for _, h := range c.hosts[:c.plan.Hosts] {
@@ -99,7 +99,7 @@ func (s *hosted) forget() {
 	}
 }
 
-// live follows a replica through the generations of its group.
+// live follows a replica through the generations of its shard.
 func (c *cluster) live(s *hosted, now *replica.State) {
 	was := &s.seen
 	if now.Lost && !was.Lost {
@@ -132,21 +132,21 @@ func first(e wire.Epoch) wire.Epoch { return e.Generation().Epoch() }
 // found counts a replica that began with an empty log.
 func (c *cluster) found(s *hosted, now *replica.State) {
 	c.situations[founded]++
-	if len(c.chosen[s.group]) > 0 && first(now.Epoch) == c.epochs[s.group] {
+	if len(c.chosen[s.shard]) > 0 && first(now.Epoch) == c.epochs[s.shard] {
 		c.situations[foundedLate]++
 	}
 	switch {
-	case first(now.Epoch) > c.decided[s.group]:
+	case first(now.Epoch) > c.decided[s.shard]:
 		c.situations[formedAgain]++
 	case first(now.Epoch) > 0:
 		c.situations[forgotten]++
 	}
 }
 
-// begin checks that a group begins a new epoch only if nothing is lost or the loss was accepted,
+// begin checks that a shard begins a new epoch only if nothing is lost or the loss was accepted,
 // and that no replica continues in an earlier epoch.
 func (c *cluster) begin(s *hosted, e wire.Epoch) {
-	g := s.group
+	g := s.shard
 	if e > c.epochs[g] {
 		if len(c.chosen[g]) > 0 && e > c.decided[g] {
 			c.w.fail("%v: begins epoch %#x with %d entries chosen in epoch %#x", s, e, len(c.chosen[g]), c.epochs[g])

@@ -38,11 +38,11 @@ const (
 type half struct {
 	*powerLoss
 	auditor, seller *caller
-	// total is in the group hot, and all tills in the group other. mirror is beside the total, and
+	// total is in the shard hot, and all tills in the shard other. mirror is beside the total, and
 	// gets a copy of it. shown is the one of these two that the auditor reads.
 	total, mirror, shown string
 	tills                []string
-	hot, other           wire.GroupID
+	hot, other           wire.ShardID
 	// sold means that the last sale is over.
 	sold  bool
 	stamp client.Stamp // of that sale
@@ -57,9 +57,9 @@ var audits = []audit{
 
 const halfPrefix = scratchPrefix + "half/"
 
-// canPlayHalf reports whether a power cut of one group can leave another one running.
+// canPlayHalf reports whether a power cut of one shard can leave another one running.
 func (p Plan) canPlayHalf() bool {
-	return p.async() && p.Groups == 5 && !p.Changes && !p.Moves && !p.Access
+	return p.async() && p.Shards == 5 && !p.Changes && !p.Moves && !p.Access
 }
 
 // playHalf plays the script once.
@@ -81,7 +81,7 @@ func (p *powerLoss) playHalf(read audit) {
 	p.wait(100 * wire.Millisecond)
 
 	var victims []*host
-	for _, s := range p.c.groups[h.hot] {
+	for _, s := range p.c.shards[h.hot] {
 		s.journal.hangs = true
 		victims = append(victims, s.host)
 	}
@@ -106,22 +106,22 @@ func (p *powerLoss) playHalf(read audit) {
 	h.hide()
 }
 
-// chooseKeys takes two groups that have only one host in common.
+// chooseKeys takes two shards that have only one host in common.
 func (h *half) chooseKeys() {
-	h.hot = wire.GroupID(h.w.rand.Intn(h.plan().Groups))
+	h.hot = wire.ShardID(h.w.rand.Intn(h.plan().Shards))
 	isBeside := func(s *hosted) bool {
-		return slices.ContainsFunc(h.c.groups[h.hot], func(own *hosted) bool { return own.host == s.host })
+		return slices.ContainsFunc(h.c.shards[h.hot], func(own *hosted) bool { return own.host == s.host })
 	}
-	for _, g := range h.c.groupIDs() {
+	for _, g := range h.c.shardIDs() {
 		if !h.majority(g, isBeside) {
 			h.other = g
 		}
 	}
 	n := 0
-	keyIn := func(g wire.GroupID) string {
+	keyIn := func(g wire.ShardID) string {
 		for {
 			n++
-			if key := fmt.Sprint(halfPrefix, n); h.c.groupOf([]byte(key)) == g {
+			if key := fmt.Sprint(halfPrefix, n); h.c.shardOf([]byte(key)) == g {
 				return key
 			}
 		}
@@ -169,11 +169,11 @@ func (h *half) sellOnce(ctx context.Context) {
 	})
 }
 
-// hide cuts the auditor off from some groups, and from no others.
-func (h *half) hide(groups ...wire.GroupID) {
+// hide cuts the auditor off from some shards, and from no others.
+func (h *half) hide(shards ...wire.ShardID) {
 	hidden := map[wire.Addr]bool{}
-	for _, g := range groups {
-		for _, s := range h.c.groups[g] {
+	for _, g := range shards {
+		for _, s := range h.c.shards[g] {
 			hidden[s.port.addr] = true
 		}
 	}
@@ -181,7 +181,7 @@ func (h *half) hide(groups ...wire.GroupID) {
 }
 
 func (h *half) tillsAreFree() bool {
-	return !slices.ContainsFunc(running(h.c.groups[h.other]), func(s *hosted) bool {
+	return !slices.ContainsFunc(running(h.c.shards[h.other]), func(s *hosted) bool {
 		for range s.engine.Participant().Writes([]byte(halfPrefix), []byte(halfPrefix+"~"), false) {
 			return true
 		}

@@ -44,7 +44,7 @@ type host struct {
 	name  string
 	ip    netip.Addr
 	clock clock
-	// hosted are its replicas. seats has them by group, and in runs with changes those that it may
+	// hosted are its replicas. seats has them by shard, and in runs with changes those that it may
 	// get, too.
 	hosted, seats []*hosted
 	// In runs with changes, file is the directory on its disk, and node its process, or nil.
@@ -71,7 +71,7 @@ type host struct {
 type hosted struct {
 	c       *cluster
 	host    *host
-	group   wire.GroupID
+	shard   wire.ShardID
 	self    wire.ReplicaID
 	port    *port
 	disk    disk
@@ -119,9 +119,9 @@ const sessionBound = 4 * wire.Second
 // boot starts the replica. It fails if the disk cannot be written.
 func (s *hosted) boot() {
 	s.disk.broken = false
-	blank, node := paxos.Promise{Cluster: s.c.clusterID(), Group: s.group, Replica: s.self}, s.host.node
+	blank, node := paxos.Promise{Cluster: s.c.clusterID(), Group: s.shard, Replica: s.self}, s.host.node
 	if node != nil {
-		blank = node.news(s.group).First()
+		blank = node.news(s.shard).First()
 	}
 	promise, err := replica.Boot(&s.disk, blank)
 	if err != nil {
@@ -133,7 +133,7 @@ func (s *hosted) boot() {
 		panic(err)
 	}
 	cfg := replica.Config{
-		Cluster: s.c.clusterID(), Group: s.group, DatagramBytes: s.c.plan.datagramBytes(),
+		Cluster: s.c.clusterID(), Shard: s.shard, DatagramBytes: s.c.plan.datagramBytes(),
 		NewEngine: func(p paxos.Promise) (replica.Engine, error) {
 			return s.newEngine(p, nil, multipaxos.NewSaved(s.shardConfig(), s.levels().Known))
 		},
@@ -143,17 +143,17 @@ func (s *hosted) boot() {
 	}
 	s.c.configure(s.host, &cfg)
 	if node == nil {
-		cfg.Self, cfg.Peers, cfg.Groups = s.self, s.c.peers(s.group), s.c.addresses()
+		cfg.Self, cfg.Peers, cfg.Shards = s.self, s.c.peers(s.shard), s.c.addresses()
 	} else {
-		node.news(s.group).Locate(&cfg)
+		node.news(s.shard).Locate(&cfg)
 		cfg.Members = func(m paxos.Membership) {
 			if m.Publish {
 				s.c.w.after(0, func() { s.c.changes.checkPublication(s, m) }) // it may have entered in this turn
-				node.update(hosting.Members(s.group, m))
+				node.update(hosting.Members(s.shard, m))
 			}
 		}
 		if saved != nil && len(saved.Bodies) > 0 {
-			l, k := &s.c.changes.groups[s.group], reconfigureIn(saved.Bodies[len(saved.Bodies)-1])
+			l, k := &s.c.changes.shards[s.shard], reconfigureIn(saved.Bodies[len(saved.Bodies)-1])
 			l.reloaded = l.reloaded || k != nil && k.epoch > l.latest().epoch
 		}
 	}
@@ -171,11 +171,11 @@ func (s *hosted) boot() {
 
 // shardConfig returns the configuration of the replica's state.
 func (s *hosted) shardConfig() participant.Config {
-	return participant.Config{Group: s.group, Map: s.c.topology.Map, HistoryBytes: s.c.plan.historyBytes() * int64(1+s.host.id%3)}
+	return participant.Config{Shard: s.shard, Map: s.c.topology.Map, HistoryBytes: s.c.plan.historyBytes() * int64(1+s.host.id%3)}
 }
 
 // levels returns the feature levels that the replica knows. Each replica that starts again runs a
-// newer version of the program, so that the group is upgraded while other things happen to it.
+// newer version of the program, so that the shard is upgraded while other things happen to it.
 func (s *hosted) levels() paxos.Levels {
 	known := s.c.plan.firstLevel()
 	if s.starts > 0 {
@@ -192,7 +192,7 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 		coldStart = coldStartAfter
 	}
 	cfg := paxos.Config{
-		Cluster: s.c.clusterID(), Group: s.group, Self: s.self, Replicas: s.c.plan.Replicas,
+		Cluster: s.c.clusterID(), Group: s.shard, Self: s.self, Replicas: s.c.plan.Replicas,
 		Timing: s.c.plan.timing(), Limits: s.c.plan.limits(), Layout: s.c.topology.Digest(), Levels: s.levels(),
 		Rand:    rand.New(rand.NewSource(s.c.w.rand.Int63())),
 		Journal: s.c.plan.Journal, AwaitSync: s.c.plan.AwaitSync, HoldsReplies: true, Saved: saved, ColdStart: coldStart,
@@ -201,7 +201,7 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 		cfg.Archive = &archive{journal: &s.journal}
 	}
 	leading := leader.Config{
-		Replicas:       func(g wire.GroupID) int { return s.c.topology.Replicas(topology.ID(g)) },
+		Replicas:       func(g wire.ShardID) int { return s.c.topology.Replicas(topology.ID(g)) },
 		Rand:           randv2.New(randv2.NewPCG(s.c.w.rand.Uint64(), 0)),
 		SessionTimeout: s.c.plan.sessionTimeout(),
 		RecoverAfter:   s.c.plan.Settings.TransactionTimeout,
@@ -210,8 +210,8 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 		Users: s.host.users, MoveBytes: s.c.plan.MoveBytes, BatchBytes: s.c.plan.LoadBytes,
 	}
 	if node := s.host.node; node != nil {
-		node.news(s.group).Configure(&cfg)
-		leading.Replicas = func(g wire.GroupID) int { return node.view.Topology.Replicas(topology.ID(g)) }
+		node.news(s.shard).Configure(&cfg)
+		leading.Replicas = func(g wire.ShardID) int { return node.view.Topology.Replicas(topology.ID(g)) }
 		leading.Directory, leading.Publish = func() *directory.Directory { return node.stored }, node.update
 	} else if s.c.plan.async() { // a cold start counts on the ownership, which only such a leader confirms
 		fixed := directory.New(&s.c.topology)
@@ -229,7 +229,7 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 	if status := core.State().Status; status == paxos.Normal || status == paxos.Changing {
 		s.seen.Status = status // it continues from its saved log
 	}
-	s.promised, s.served = promise.View, s.c.views[s.group]
+	s.promised, s.served = promise.View, s.c.views[s.shard]
 	return s.step(s.engine), nil
 }
 
@@ -359,9 +359,9 @@ func (s *hosted) turn() {
 
 func (s *hosted) String() string {
 	if s.c.changes != nil {
-		return fmt.Sprintf("host %d, %v, node %s", s.host.id, s.group, s.host.name)
+		return fmt.Sprintf("host %d, %v, node %s", s.host.id, s.shard, s.host.name)
 	}
-	return fmt.Sprintf("host %d, %v, %v", s.host.id, s.group, s.self)
+	return fmt.Sprintf("host %d, %v, %v", s.host.id, s.shard, s.self)
 }
 
 // cluster has the servers of a run.
@@ -372,9 +372,9 @@ type cluster struct {
 	topology topology.Topology
 	keys     wire.Keys
 	hosts    []*host
-	// groups has the replicas of each group, by replica index. In runs with changes it also has
+	// shards has the replicas of each shard, by replica index. In runs with changes it also has
 	// learners and former members, in any order.
-	groups  [][]*hosted
+	shards  [][]*hosted
 	changes *changes // nil unless machines come and go, or slots move
 	moves   moves
 	access  *access // nil without access control
@@ -386,11 +386,11 @@ type cluster struct {
 	chosen    []map[wire.Op]uint64
 	hashes    []map[wire.Op]reached
 	views     []wire.View
-	// epochs begin the current generations of the groups, and decided the latest that an operator
+	// epochs begin the current generations of the shards, and decided the latest that an operator
 	// has opened.
 	epochs, decided []wire.Epoch
-	// copies has the keys that a group must still have after it continued from a surviving copy.
-	copies map[wire.GroupID]copied
+	// copies has the keys that a shard must still have after it continued from a surviving copy.
+	copies map[wire.ShardID]copied
 	// deleted has the keys that a client has tried to delete, and those that expire.
 	deleted  map[string]bool
 	expiries expiries
@@ -404,18 +404,18 @@ type cluster struct {
 
 func (c *cluster) clusterID() wire.ClusterID { return wire.ClusterID(c.topology.Cluster) }
 
-// addresses returns the addresses of all replicas, by group and index.
+// addresses returns the addresses of all replicas, by shard and index.
 func (c *cluster) addresses() [][]wire.Addr {
-	all := make([][]wire.Addr, len(c.groups))
+	all := make([][]wire.Addr, len(c.shards))
 	for g := range all {
-		all[g] = c.peers(wire.GroupID(g))
+		all[g] = c.peers(wire.ShardID(g))
 	}
 	return all
 }
 
-func (c *cluster) peers(g wire.GroupID) []wire.Addr {
-	addrs := make([]wire.Addr, len(c.groups[g]))
-	for i, s := range c.groups[g] {
+func (c *cluster) peers(g wire.ShardID) []wire.Addr {
+	addrs := make([]wire.Addr, len(c.shards[g]))
+	for i, s := range c.shards[g] {
 		addrs[i] = s.port.addr
 	}
 	return addrs

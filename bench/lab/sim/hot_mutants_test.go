@@ -11,7 +11,7 @@ import (
 func withAudit(read audit) func(int64) error {
 	return func(seed int64) error {
 		_, err := runPowerLoss(seed, func(p *Plan) {
-			p.Hosts, p.Groups, p.Replicas, p.Crowd = 5, 5, 3, 0
+			p.Hosts, p.Shards, p.Replicas, p.Crowd = 5, 5, 3, 0
 			p.AwaitSync, p.Kernel, p.longHistory = false, KernelPlan{}, true
 			p.Retention, p.Garbage = 30*wire.Second, 4<<20
 		}, func(p *powerLoss) { p.playHalf(read) })
@@ -20,7 +20,7 @@ func withAudit(read audit) func(int64) error {
 }
 
 func withRushes(kind int) func(int64) error {
-	return focus{groups: 3, workloads: "cells", faults: "clock jump", adapt: func(s *simulation) {
+	return focus{shards: 3, workloads: "cells", faults: "clock jump", adapt: func(s *simulation) {
 		s.rushes = &rushes{s: s, kind: kind}
 	}}.run
 }

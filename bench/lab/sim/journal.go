@@ -278,12 +278,12 @@ func (j *journal) Lags() bool {
 	if lags && !j.lags {
 		j.s.c.situations[diskLags]++
 		slow := 0
-		for _, s := range j.s.c.groups[j.s.group] {
+		for _, s := range j.s.c.shards[j.s.shard] {
 			if s.journal.lags || s == j.s {
 				slow++
 			}
 		}
-		if slow > wire.MaxFailures(len(j.s.c.members(j.s.group))) {
+		if slow > wire.MaxFailures(len(j.s.c.members(j.s.shard))) {
 			j.s.c.situations[diskLagsMany]++
 		}
 	}

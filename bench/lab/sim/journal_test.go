@@ -34,8 +34,8 @@ func cutPowerTwice(t *testing.T) string {
 		}
 		// The log of one replica now begins after the last entry. The journals of the others do not
 		// know that this entry is chosen, so they need a snapshot.
-		for _, group := range s.c.groups {
-			for x := group[2]; x.journal.disk.base < x.engine.State().Applied; {
+		for _, shard := range s.c.shards {
+			for x := shard[2]; x.journal.disk.base < x.engine.State().Applied; {
 				x.journal.checkpoint()
 			}
 		}
@@ -65,16 +65,16 @@ func (s *simulation) restartAll() {
 	}
 }
 
-// mostReplaced reports whether most replicas of a group have a state that is in no checkpoint.
+// mostReplaced reports whether most replicas of a shard have a state that is in no checkpoint.
 func (s *simulation) mostReplaced() bool {
-	for _, group := range s.c.groups {
+	for _, shard := range s.c.shards {
 		n := 0
-		for _, x := range group {
+		for _, x := range shard {
 			if x.journal.disk.replaced {
 				n++
 			}
 		}
-		if n > len(group)/2 {
+		if n > len(shard)/2 {
 			return true
 		}
 	}

@@ -88,9 +88,9 @@ func (s *hosted) openOffload() replica.Offload {
 	if k == nil {
 		return replica.UserSpace{}
 	}
-	s.offload = &kernelOffload{s: s, k: k, setting: s.host.setting, slot: k.machine.Open(model.Key{Addr: s.port.addr, Group: s.group})}
+	s.offload = &kernelOffload{s: s, k: k, setting: s.host.setting, slot: k.machine.Open(model.Key{Addr: s.port.addr, Shard: s.shard})}
 	if s.c.changes == nil {
-		s.offload.self, s.offload.peers = s.self, s.c.peers(s.group)
+		s.offload.self, s.offload.peers = s.self, s.c.peers(s.shard)
 	}
 	s.offload.slot.Pinned = s.c.plan.async()
 	return s.offload

@@ -187,7 +187,7 @@ func (s *simulation) restart(h *host) {
 // mixedKeys reports whether hosts send under different replica keys. A kernel takes only the
 // entries under its own.
 func (c *cluster) mixedKeys() bool {
-	all := running(c.groups...)
+	all := running(c.shards...)
 	return slices.ContainsFunc(all, func(s *hosted) bool { return s.host.setting.keys.Replica != all[0].host.setting.keys.Replica })
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// Lasting faults. The host of a leader gets one fault, and keeps it. After settleTime each group
+// Lasting faults. The host of a leader gets one fault, and keeps it. After settleTime each shard
 // must serve nearly as much as when that host leads nothing. No other host may hand over, and none
 // at all if the fault is at all hosts or at one client.
 
@@ -34,7 +34,7 @@ type lasting struct {
 	// degree is its strength, from 0 to 1. victim has it, and peer is a follower of the victim.
 	degree       float64
 	victim, peer *host
-	// pace is the least time between two puts of a steady writer, and puts counts them by group.
+	// pace is the least time between two puts of a steady writer, and puts counts them by shard.
 	pace wire.Duration
 	puts []float64
 }
@@ -76,14 +76,14 @@ func newLasting(seed int64, fault lastingFault) *lasting {
 	net := l.c.net
 	net.loss, net.late, net.base, net.jitter = 0, 0, net.base+200*wire.Microsecond, net.jitter/20
 	l.mortality, l.lull, l.degree = 0, 150*wire.Millisecond, l.w.rand.Float64()
-	l.steady, l.nemesis.over, l.puts = true, true, make([]float64, l.plan().Groups)
+	l.steady, l.nemesis.over, l.puts = true, true, make([]float64, l.plan().Shards)
 	return l
 }
 
 func (l *lasting) play() error {
 	l.startLoad()
 	l.pace = idlePace
-	for g := range wire.GroupID(len(l.puts)) {
+	for g := range wire.ShardID(len(l.puts)) {
 		l.writeSteadily(g)
 	}
 	l.wait(wire.Second / 2)
@@ -91,7 +91,7 @@ func (l *lasting) play() error {
 	if leader == nil {
 		return l.failed("no leader before the fault")
 	}
-	l.victim, l.peer = leader.host, l.c.groups[0][(int(leader.self)+1)%l.plan().Replicas].host
+	l.victim, l.peer = leader.host, l.c.shards[0][(int(leader.self)+1)%l.plan().Replicas].host
 	third := wire.Duration(3 * float64(measureTime/4) / l.measure(0, measureTime/4))
 	l.nemesis.count[l.fault.name]++
 	l.fault.inject(l)
@@ -108,9 +108,9 @@ func (l *lasting) play() error {
 	return inOrder(l.c.contradictions, l.judge)
 }
 
-// leaderOf returns the replica that serves in the latest view of a group, or nil.
-func (s *simulation) leaderOf(g wire.GroupID) *hosted {
-	for _, r := range s.c.groups[g] {
+// leaderOf returns the replica that serves in the latest view of a shard, or nil.
+func (s *simulation) leaderOf(g wire.ShardID) *hosted {
+	for _, r := range s.c.shards[g] {
 		if r.seen.Role.Serving && r.seen.LastNormal == s.c.views[g] {
 			return r
 		}
@@ -118,13 +118,13 @@ func (s *simulation) leaderOf(g wire.GroupID) *hosted {
 	return nil
 }
 
-// writeSteadily lets a caller of the first client put new keys into one group.
-func (l *lasting) writeSteadily(g wire.GroupID) {
+// writeSteadily lets a caller of the first client put new keys into one shard.
+func (l *lasting) writeSteadily(g wire.ShardID) {
 	c := l.clients[0].newCaller(firstOfSteady + int(g))
 	c.do(func(ctx context.Context) {
 		for !l.stopping {
 			key, began := c.Unique(), l.w.now
-			if l.c.groupOf([]byte(key)) != g {
+			if l.c.shardOf([]byte(key)) != g {
 				continue
 			}
 			if c.Put(ctx, key) {
@@ -135,7 +135,7 @@ func (l *lasting) writeSteadily(g wire.GroupID) {
 	}, func() {})
 }
 
-// measure returns the puts of the group with the fewest, at a pace for some time.
+// measure returns the puts of the shard with the fewest, at a pace for some time.
 func (l *lasting) measure(pace, length wire.Duration) float64 {
 	l.pace = pace
 	l.wait(idlePace)
@@ -166,8 +166,8 @@ func (l *lasting) judgeService(pace wire.Duration) error {
 
 // judgeHandOvers checks that only the victim has handed over or is called sick.
 func (l *lasting) judgeHandOvers() error {
-	for _, s := range running(l.c.groups...) {
-		leader := l.leaderOf(s.group)
+	for _, s := range running(l.c.shards...) {
+		leader := l.leaderOf(s.shard)
 		resigned := s.engine.Fitness().Report(s.host.clock.read(l.w.now).Now).Resigned
 		var named fitness.Cause
 		if leader != nil {

@@ -13,7 +13,7 @@ import (
 func standIn(awaitSync bool) string {
 	l := &lasting{puts: make([]float64, 1), pace: idlePace}
 	l.simulation = newPlanned(1, false, Cut{}, func(p *Plan) {
-		p.Hosts, p.Replicas, p.Groups, p.Journal, p.AwaitSync, p.Early = 3, 3, 1, true, awaitSync, false
+		p.Hosts, p.Replicas, p.Shards, p.Journal, p.AwaitSync, p.Early = 3, 3, 1, true, awaitSync, false
 		p.Kernel = KernelPlan{Offloads: replica.OffloadQuorum, Log: 32}
 	})
 	net := l.c.net

@@ -13,13 +13,13 @@ import (
 // layout is what a driver knows about the nodes.
 type layout struct {
 	known txn.TopologyReply
-	addrs [][]wire.Addr // by group and replica
+	addrs [][]wire.Addr // by shard and replica
 }
 
 func (l *layout) set(known txn.TopologyReply) {
 	l.known, l.addrs = known, make([][]wire.Addr, len(known.Topology.Groups))
-	for g, group := range known.Topology.Groups {
-		for r := range group.Members {
+	for g, shard := range known.Topology.Groups {
+		for r := range shard.Members {
 			ip, port, _ := known.Topology.Endpoint(topology.ReplicaRef{Group: topology.ID(g), Replica: uint16(r)})
 			addr, _ := netip.ParseAddr(ip) // a node that has lost its address to another one has none
 			l.addrs[g] = append(l.addrs[g], netip.AddrPortFrom(addr, port))
@@ -27,7 +27,7 @@ func (l *layout) set(known txn.TopologyReply) {
 	}
 }
 
-func (l *layout) replicas(g wire.GroupID) int {
+func (l *layout) replicas(g wire.ShardID) int {
 	if int(g) >= len(l.addrs) {
 		return 0
 	}
@@ -41,8 +41,8 @@ func (l *layout) sameSlots(other *layout) bool {
 	})
 }
 
-// differs reports whether another layout has other members or addresses for a group.
-func (l *layout) differs(other *layout, g wire.GroupID) bool {
+// differs reports whether another layout has other members or addresses for a shard.
+func (l *layout) differs(other *layout, g wire.ShardID) bool {
 	if l.replicas(g) == 0 || other.replicas(g) == 0 {
 		return false // see sameSlots
 	}
@@ -62,7 +62,7 @@ func (d *driver) keepUp() {
 	}
 	present := &c.changes.present
 	sameSlots := d.layout.sameSlots(present)
-	relocated := slices.DeleteFunc(c.groupIDs(), func(g wire.GroupID) bool { return !d.layout.differs(present, g) })
+	relocated := slices.DeleteFunc(c.shardIDs(), func(g wire.ShardID) bool { return !d.layout.differs(present, g) })
 	switch {
 	case sameSlots && len(relocated) == 0:
 	case d.follows:

@@ -59,8 +59,8 @@ func (c *cluster) checkReads(s *hosted, now *replica.State) {
 	c.situations[readByLease] += int(byLease)
 	c.situations[readByRound] += int(now.Reads.ByRound - s.seen.Reads.ByRound)
 	c.situations[readByClient] += int(now.Reads.ByClient - s.seen.Reads.ByClient)
-	if byLease > 0 && c.views[s.group] > now.LastNormal {
-		c.w.fail("%v: reads by its lease in view %d after view %d has served", s, now.LastNormal, c.views[s.group])
+	if byLease > 0 && c.views[s.shard] > now.LastNormal {
+		c.w.fail("%v: reads by its lease in view %d after view %d has served", s, now.LastNormal, c.views[s.shard])
 	}
 	s.seen.Reads = now.Reads
 }

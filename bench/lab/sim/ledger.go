@@ -22,14 +22,14 @@ const (
 
 const receiptPrefix = "w"
 
-// ledger finds out what power cuts have left of each transaction. In every group in which a
+// ledger finds out what power cuts have left of each transaction. In every shard in which a
 // transaction writes, it also writes a receipt: a key that nobody else uses. The receipts that are
 // there in the end show the true outcome, whatever the client was told.
 type ledger struct {
 	s       *simulation
 	entries []*entry
 	keys    int
-	// moments are the last moments of the replicas that have lost power, by group.
+	// moments are the last moments of the replicas that have lost power, by shard.
 	moments [][]moment
 }
 
@@ -38,8 +38,8 @@ type entry struct {
 	start, end wire.Time
 	outcome    check.Outcome
 	writes     []txn.Write // the receipts
-	// groups are those in which it reads or writes.
-	groups []wire.GroupID
+	// shards are those in which it reads or writes.
+	shards []wire.ShardID
 	// index is its place in the history, or -1.
 	index int
 }
@@ -50,7 +50,7 @@ type moment struct {
 	from, to wire.Time
 	// stale is from when on the replica has had a state that was not on its disk.
 	stale, cut wire.Time
-	// generation is that of the group at the cut.
+	// generation is that of the shard at the cut.
 	generation wire.Generation
 }
 
@@ -59,17 +59,17 @@ type moment struct {
 const slack = 30 * wire.Millisecond
 
 func newLedger(s *simulation) *ledger {
-	return &ledger{s: s, moments: make([][]moment, s.plan().mostGroups())}
+	return &ledger{s: s, moments: make([][]moment, s.plan().mostShards())}
 }
 
-// open adds a transaction that writes in some groups of the founding, and makes up its receipts.
-func (l *ledger) open(start wire.Time, groups ...wire.GroupID) *entry {
+// open adds a transaction that writes in some shards of the founding, and makes up its receipts.
+func (l *ledger) open(start wire.Time, shards ...wire.ShardID) *entry {
 	e := &entry{start: start, end: check.Never, outcome: check.Unknown, index: -1}
-	for _, g := range groups {
-		for !slices.Contains(e.groups, g) {
+	for _, g := range shards {
+		for !slices.Contains(e.shards, g) {
 			l.keys++
-			if key := strconv.AppendInt([]byte(receiptPrefix), int64(l.keys), 10); wire.GroupID(l.s.c.topology.Map.Of(key)) == g {
-				e.groups, e.writes = append(e.groups, g), append(e.writes, txn.Write{Key: key, Value: []byte("x")})
+			if key := strconv.AppendInt([]byte(receiptPrefix), int64(l.keys), 10); wire.ShardID(l.s.c.topology.Map.Of(key)) == g {
+				e.shards, e.writes = append(e.shards, g), append(e.writes, txn.Write{Key: key, Value: []byte("x")})
 			}
 		}
 	}
@@ -80,11 +80,11 @@ func (l *ledger) open(start wire.Time, groups ...wire.GroupID) *entry {
 // openFor adds a transaction that writes some keys. With moves, each has a receipt in its slot.
 func (l *ledger) openFor(keys []string) *entry {
 	if !l.s.plan().Moves {
-		var groups []wire.GroupID
+		var shards []wire.ShardID
 		for _, key := range keys {
-			groups = append(groups, l.s.c.groupOf([]byte(key)))
+			shards = append(shards, l.s.c.shardOf([]byte(key)))
 		}
-		return l.open(l.s.w.now, groups...)
+		return l.open(l.s.w.now, shards...)
 	}
 	e := l.open(l.s.w.now)
 	for _, key := range keys {
@@ -98,7 +98,7 @@ func (l *ledger) openFor(keys []string) *entry {
 func (e *entry) close(a *attempt, index int) {
 	e.end = wire.Time(a.txn.End)
 	e.outcome = a.txn.Outcome
-	e.groups = a.groups()
+	e.shards = a.shards()
 	e.index = index
 }
 
@@ -109,9 +109,9 @@ func (e *entry) receipts() []txn.Write {
 	return e.writes
 }
 
-// put keeps writing to one group, so that the group has something to lose while other clients wait
-// for groups that are down.
-func (l *ledger) put(c *caller, g wire.GroupID) {
+// put keeps writing to one shard, so that the shard has something to lose while other clients wait
+// for shards that are down.
+func (l *ledger) put(c *caller, g wire.ShardID) {
 	w := l.s.w
 	if l.s.stopping {
 		return
@@ -138,19 +138,19 @@ func (l *ledger) noteCut(s *hosted) {
 	}
 	m := moment{
 		from: min(now.Add(-window), since.Add(-slack)), to: min(now, since.Add(window+slack)), cut: now,
-		generation: l.s.c.epochs[s.group].Generation(),
+		generation: l.s.c.epochs[s.shard].Generation(),
 	}
 	if m.stale = m.from; j.replaced() {
 		m.stale = min(m.stale, j.usableAt)
 	}
-	l.moments[s.group] = append(l.moments[s.group], m)
+	l.moments[s.shard] = append(l.moments[s.shard], m)
 }
 
-// exposed reports whether a transaction ran in the last moment of a replica of one of its groups,
-// and whether such a group has then begun a new generation. That is how a group reports a loss to
+// exposed reports whether a transaction ran in the last moment of a replica of one of its shards,
+// and whether such a shard has then begun a new generation. That is how a shard reports a loss to
 // its node and to clients.
 func (l *ledger) exposed(e *entry) (exposed, reported bool) {
-	for _, g := range e.groups {
+	for _, g := range e.shards {
 		for _, m := range l.moments[g] {
 			if e.start <= m.to && e.end >= m.from {
 				exposed = true
@@ -188,17 +188,17 @@ func (l *ledger) settle() error {
 	return nil
 }
 
-// hasCommit reports whether a transaction over several groups was acknowledged.
+// hasCommit reports whether a transaction over several shards was acknowledged.
 func (l *ledger) hasCommit() bool {
-	return slices.ContainsFunc(l.entries, func(e *entry) bool { return e.outcome == check.Committed && len(e.groups) > 1 })
+	return slices.ContainsFunc(l.entries, func(e *entry) bool { return e.outcome == check.Committed && len(e.shards) > 1 })
 }
 
 // judge reports whether a transaction is there, and returns an error if it must not be as it is.
 func (l *ledger) judge(e *entry) (there bool, err error) {
-	var has, lacks []wire.GroupID
+	var has, lacks []wire.ShardID
 	for _, w := range e.writes {
-		g := l.s.c.groupOf(w.Key)
-		if _, ok := l.s.c.groups[g][0].engine.Participant().Store().Latest(w.Key); ok {
+		g := l.s.c.shardOf(w.Key)
+		if _, ok := l.s.c.shards[g][0].engine.Participant().Store().Latest(w.Key); ok {
 			has = append(has, g)
 		} else {
 			lacks = append(lacks, g)
@@ -211,14 +211,14 @@ func (l *ledger) judge(e *entry) (there bool, err error) {
 		return there, fmt.Errorf("it is split: its writes are in %v, and not in %v", has, lacks)
 	case there && e.outcome == check.Aborted:
 		return there, fmt.Errorf("it was reported as not applied, and has taken effect")
-	case there && len(e.groups) > 1 && reported:
+	case there && len(e.shards) > 1 && reported:
 		count[wholeKept]++
 	case there || e.outcome != check.Committed:
 	case !exposed:
 		return there, fmt.Errorf("it is lost, and was not in the loss window of a power cut")
 	case !reported:
 		return there, fmt.Errorf("it is lost, and none of its groups has begun a new generation")
-	case len(e.groups) > 1:
+	case len(e.shards) > 1:
 		count[wholeLost]++
 	default:
 		count[writeLost]++
@@ -227,7 +227,7 @@ func (l *ledger) judge(e *entry) (there bool, err error) {
 }
 
 func (l *ledger) describe(e *entry) string {
-	text := fmt.Sprintf("the transaction with the receipt %q in %v, %v from %.3f s to %.3f s", e.writes[0].Key, e.groups, e.outcome,
+	text := fmt.Sprintf("the transaction with the receipt %q in %v, %v from %.3f s to %.3f s", e.writes[0].Key, e.shards, e.outcome,
 		float64(e.start)/1e9, float64(min(e.end, l.s.w.now))/1e9)
 	if e.index >= 0 {
 		text += fmt.Sprintf(", %.200s", fmt.Sprint(l.s.history[e.index].Ops))
@@ -243,7 +243,7 @@ func (l *ledger) forgetReads() {
 		if len(onlyWrites(*t).Ops) > 0 {
 			continue
 		}
-		for _, g := range l.s.attempts[i].groups() {
+		for _, g := range l.s.attempts[i].shards() {
 			if slices.ContainsFunc(l.moments[g], func(m moment) bool {
 				return l.s.c.epochs[g].Generation() > m.generation && t.Start <= int64(m.cut.Add(l.s.plan().Lease)) && t.End >= int64(m.stale)
 			}) && !l.wrote(i) {

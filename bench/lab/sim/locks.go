@@ -34,13 +34,13 @@ type tenure struct {
 }
 
 // shardClocks says by how much the clock of each shard with a leader is ahead of the true time.
-type shardClocks map[wire.GroupID]wire.Duration
+type shardClocks map[wire.ShardID]wire.Duration
 
 func clocksOf(c *cluster) shardClocks {
 	ahead := shardClocks{}
-	for _, s := range running(c.groups...) {
+	for _, s := range running(c.shards...) {
 		if wall := s.engine.Wall(); wall != 0 {
-			ahead[s.group] = wire.Duration(wall - epoch - int64(s.turnedAt))
+			ahead[s.shard] = wire.Duration(wall - epoch - int64(s.turnedAt))
 		}
 	}
 	return ahead

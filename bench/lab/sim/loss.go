@@ -12,7 +12,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// Situations of runs with the loss of a group.
+// Situations of runs with the loss of a shard.
 const (
 	lostWhilePrepared = "group lost while it has transactions prepared with others"
 	settledLost       = "transactions abandoned because a group was lost"
@@ -21,8 +21,8 @@ const (
 
 const (
 	// lossAfter is how long the cluster runs before the loss. lossWithin limits the wait for a
-	// moment in which transactions are prepared in this group and in others. acceptWithin limits
-	// the time until the group reports the loss.
+	// moment in which transactions are prepared in this shard and in others. acceptWithin limits
+	// the time until the shard reports the loss.
 	lossAfter    = wire.Second
 	lossWithin   = 5 * wire.Second
 	acceptWithin = 10 * wire.Second
@@ -30,51 +30,51 @@ const (
 	lossLasts    = 2 * wire.Second
 )
 
-// loss is a run in which one group of several loses its memory. The other groups go on, and hold
+// loss is a run in which one shard of several loses its memory. The other shards go on, and hold
 // transactions that were prepared with it. The operator accepts the loss. Then every transaction
 // must be settled, with the same outcome at all participants that remember it. What the clients saw
-// of the other groups must be strictly serializable. An exception are transactions that the lost
-// group took part in shortly before the loss, or that another group had not settled by then: the
+// of the other shards must be strictly serializable. An exception are transactions that the lost
+// shard took part in shortly before the loss, or that another shard had not settled by then: the
 // outcomes that clients received may be wrong.
 //
-// In half of the runs some replicas of the group keep their memory. Then the group goes on with all
-// that the best of them held. What follows is strictly serializable in all groups, and no money
+// In half of the runs some replicas of the shard keep their memory. Then the shard goes on with all
+// that the best of them held. What follows is strictly serializable in all shards, and no money
 // appears or vanishes.
 type loss struct {
 	*simulation
-	group  wire.GroupID
+	shard  wire.ShardID
 	lossAt wire.Time
-	// exposed are the slots whose keys may be lost. Of these, no other group has a copy of only.
+	// exposed are the slots whose keys may be lost. Of these, no other shard has a copy of only.
 	exposed, only slots.Set
 	// unsettled has the indexes in the history of commits whose keys were still locked at the loss.
 	unsettled map[int]bool
-	// survivors is the number of replicas that keep their state. The group serves again since
+	// survivors is the number of replicas that keep their state. The shard serves again since
 	// reopenedAt.
 	survivors  int
 	reopenedAt wire.Time
 }
 
-// RunLoss runs one seed with the loss of a group.
+// RunLoss runs one seed with the loss of a shard.
 func RunLoss(seed int64) (Report, error) { return Mode{Loss: true}.Run(seed, Cut{}) }
 
 // otherPlan is added to a seed whose plan does not fit. math/rand reduces seeds modulo 2^31-1, so a
 // power of two would repeat the run of a neighbouring seed.
 const otherPlan = 1_000_000_007
 
-// newLoss draws plans until one has several groups.
+// newLoss draws plans until one has several shards.
 func (m Mode) newLoss(seed int64) *loss {
 	s := m.newSimulation(seed, Cut{})
-	for next := seed; s.plan().Groups < 2; {
+	for next := seed; s.plan().Shards < 2; {
 		next += otherPlan
 		s = m.newSimulation(next, Cut{})
 	}
 	s.report.Seed = seed
-	return &loss{simulation: s, group: wire.GroupID(s.w.rand.Intn(s.plan().Groups))}
+	return &loss{simulation: s, shard: wire.ShardID(s.w.rand.Intn(s.plan().Shards))}
 }
 
 func (l *loss) run() (Report, error) { return l.finish(l.play()) }
 
-// lose lets the group lose its state, and the operator accept that.
+// lose lets the shard lose its state, and the operator accept that.
 func (l *loss) lose() error {
 	if l.c.changes != nil {
 		return l.loseInChange()
@@ -111,9 +111,9 @@ func (l *loss) play() error {
 	return inOrder(l.kernelGoesOn, l.judgeProgress, l.c.contradictions, l.judge, l.judgeAfter)
 }
 
-// kernelGoesOn checks that the offloads work again, also those of the lost group.
+// kernelGoesOn checks that the offloads work again, also those of the lost shard.
 func (l *loss) kernelGoesOn() error {
-	lost := l.c.groups[l.group : l.group+1]
+	lost := l.c.shards[l.shard : l.shard+1]
 	before := offloadWorkOf(lost)
 	if err := l.goOn(); err != nil {
 		return err
@@ -125,16 +125,16 @@ func (l *loss) kernelGoesOn() error {
 	}
 	l.c.situations[kernelAfterLoss] += int(did.stored)
 	if err := did.resumed(l.plan().steadyOffloads(), l.plan().AwaitSync); err != nil {
-		return fmt.Errorf("shard %d, after the accepted loss: %w", l.group, err)
+		return fmt.Errorf("shard %d, after the accepted loss: %w", l.shard, err)
 	}
 	return nil
 }
 
-// prepared reports whether the group and another one have the same transaction prepared.
+// prepared reports whether the shard and another one have the same transaction prepared.
 func (l *loss) prepared() bool {
 	var here, elsewhere []txn.ID
-	for _, s := range running(l.c.groups...) {
-		if s.group == l.group {
+	for _, s := range running(l.c.shards...) {
+		if s.shard == l.shard {
 			here = append(here, s.engine.Participant().Prepared()...)
 		} else {
 			elsewhere = append(elsewhere, s.engine.Participant().Prepared()...)
@@ -143,7 +143,7 @@ func (l *loss) prepared() bool {
 	return slices.ContainsFunc(here, func(id txn.ID) bool { return slices.Contains(elsewhere, id) })
 }
 
-// loseState removes the state of more than half of the group's replicas, in most runs of all. From
+// loseState removes the state of more than half of the shard's replicas, in most runs of all. From
 // then on the clients do not check snapshot reads, because acknowledged writes may be lost.
 func (l *loss) loseState() {
 	l.noteLoss()
@@ -151,12 +151,12 @@ func (l *loss) loseState() {
 		l.survivors = 1 + l.w.rand.Intn(wire.MaxFailures(l.plan().Replicas))
 		l.torn = true
 	}
-	group := l.c.groups[l.group]
-	order := l.w.rand.Perm(len(group))
+	shard := l.c.shards[l.shard]
+	order := l.w.rand.Perm(len(shard))
 	// A founding member that has not joined yet has nothing to lose. It is among the survivors.
-	slices.SortStableFunc(order, func(a, b int) int { return joined(group[a]) - joined(group[b]) })
+	slices.SortStableFunc(order, func(a, b int) int { return joined(shard[a]) - joined(shard[b]) })
 	for _, index := range order[l.survivors:] {
-		s := group[index]
+		s := shard[index]
 		s.journal.lose()
 		s.forget()
 		if s.host.down {
@@ -171,14 +171,14 @@ func (l *loss) loseState() {
 	}
 }
 
-// noteLoss records what is at stake when the group loses its state now.
+// noteLoss records what is at stake when the shard loses its state now.
 func (l *loss) noteLoss() {
 	l.lossAt, l.unsettled, l.memory.void = l.w.now, l.findUnsettled(), true
-	l.exposed, l.only = l.c.moves.atStake(l.group)
-	// The others give up what is unsettled. The lost group's part of it may have moved away before.
+	l.exposed, l.only = l.c.moves.atStake(l.shard)
+	// The others give up what is unsettled. The lost shard's part of it may have moved away before.
 	for i := range l.unsettled {
 		for _, op := range onlyWrites(l.history[i]).Ops {
-			if slices.Contains(l.groupsIn(i, op.Key), l.group) {
+			if slices.Contains(l.shardsIn(i, op.Key), l.shard) {
 				l.exposed = l.exposed.Union(slots.OfKey([]byte(op.Key)))
 			}
 		}
@@ -193,22 +193,22 @@ func joined(s *hosted) int {
 	return 1
 }
 
-// findUnsettled returns the transactions that hold the lock of a key in another group. A group
+// findUnsettled returns the transactions that hold the lock of a key in another shard. A shard
 // without a leader can keep a transaction prepared for seconds after its client has the outcome.
 //
-// One whose outcome is unknown may have all votes, too. Then the lost group may have applied its
+// One whose outcome is unknown may have all votes, too. Then the lost shard may have applied its
 // part, and an accepted loss splits it just like a commit that its client has heard of. For these,
-// only the keys that they wrote in the lost group leave the checks, as they would if they had not
+// only the keys that they wrote in the lost shard leave the checks, as they would if they had not
 // moved away.
 func (l *loss) findUnsettled() map[int]bool {
 	unsettled := map[int]bool{}
 	for i, a := range l.attempts {
 		for _, key := range a.written {
-			g := l.c.groupOf([]byte(key))
-			if a.txn.Outcome == check.Aborted || g == l.group {
+			g := l.c.shardOf([]byte(key))
+			if a.txn.Outcome == check.Aborted || g == l.shard {
 				continue
 			}
-			for _, e := range newestEngines(l.c.groups[g]) {
+			for _, e := range newestEngines(l.c.shards[g]) {
 				holder, locked := e.Participant().Writer([]byte(key))
 				if locked && (slices.Contains(a.ids, holder) || slices.Contains(a.ids, txn.ID{Client: holder.Client})) {
 					unsettled[i] = true
@@ -219,14 +219,14 @@ func (l *loss) findUnsettled() map[int]bool {
 	return unsettled
 }
 
-// newestEngines returns the running engines of a group, and those that had applied more when they
+// newestEngines returns the running engines of a shard, and those that had applied more when they
 // were killed. Followers do not apply the last entries of a leader until they have a new one.
-func newestEngines(group []*hosted) (engines []*multipaxos.Engine) {
+func newestEngines(shard []*hosted) (engines []*multipaxos.Engine) {
 	var applied wire.Op
-	for _, s := range running(group) {
+	for _, s := range running(shard) {
 		engines, applied = append(engines, s.engine), max(applied, s.engine.State().Applied)
 	}
-	for _, s := range group {
+	for _, s := range shard {
 		if s.killed != nil && s.killed.State().Applied > applied {
 			engines = append(engines, s.killed)
 		}
@@ -234,7 +234,7 @@ func newestEngines(group []*hosted) (engines []*multipaxos.Engine) {
 	return engines
 }
 
-func (l *loss) saidLost() bool { return slices.ContainsFunc(l.c.groups[l.group], (*hosted).saysLost) }
+func (l *loss) saidLost() bool { return slices.ContainsFunc(l.c.shards[l.shard], (*hosted).saysLost) }
 
 func (s *hosted) saysLost() bool { return s.engine != nil && s.engine.State().Lost }
 
@@ -242,14 +242,14 @@ func (s *hosted) saysLost() bool { return s.engine != nil && s.engine.State().Lo
 // confirmed that they have no state.
 func (l *loss) accept() (err error) {
 	for end := l.w.now.Add(l.plan().allow(acceptWithin)); l.w.now < end && l.w.failed == nil; {
-		group := l.c.groups[l.group]
-		if i := slices.IndexFunc(group, (*hosted).saysLost); i >= 0 {
-			s := group[i]
-			held := l.c.bestCopy(l.group)
+		shard := l.c.shards[l.shard]
+		if i := slices.IndexFunc(shard, (*hosted).saysLost); i >= 0 {
+			s := shard[i]
+			held := l.c.bestCopy(l.shard)
 			next, _ := s.engine.State().Epoch.Next()
 			if err = s.engine.AcceptLoss(s.host.clock.read(l.w.now)); err == nil {
-				l.c.copies[l.group] = held
-				l.c.decided[l.group] = next
+				l.c.copies[l.shard] = held
+				l.c.decided[l.shard] = next
 				return nil
 			}
 		}
@@ -258,13 +258,13 @@ func (l *loss) accept() (err error) {
 	return l.failed(fmt.Sprint("the loss is not accepted: ", err))
 }
 
-// judge checks the history of the other groups.
+// judge checks the history of the other shards.
 func (l *loss) judge() error {
 	var kept check.History
 	committed := 0
 	for i, t := range l.history {
 		t.Ops = slices.DeleteFunc(slices.Clone(t.Ops), func(op check.Op) bool { return l.exposed.HasKey([]byte(op.Key)) })
-		touched := l.attempts[i] != nil && slices.Contains(l.attempts[i].groups(), l.group)
+		touched := l.attempts[i] != nil && slices.Contains(l.attempts[i].shards(), l.shard)
 		recent := t.Start <= int64(l.lossAt) && t.End > int64(l.lossAt)-int64(lossAfter)
 		if touched && t.Outcome == check.Committed && (recent || l.unsettled[i]) {
 			t.Outcome = check.Unknown // may have been given up
@@ -281,7 +281,7 @@ func (l *loss) judge() error {
 		return fmt.Errorf("only %d transactions have committed since the loss", committed)
 	}
 	for name, v := range map[string]check.Verdict{"registers": check.Registers(kept), "transactions": check.Transactions(kept)} {
-		// After moves, the lost group may have had all keys of a kind.
+		// After moves, the lost shard may have had all keys of a kind.
 		if none := l.plan().Moves && v.Checked == 0 && len(v.Anomalies) == 0; !v.OK && !none {
 			return fmt.Errorf("the history of the other groups is wrong: %s: %s", name, v)
 		}

@@ -11,11 +11,11 @@ import (
 // entryPatience is for how long an operator lets a change wait for members that do not enter.
 const entryPatience = 2 * wire.Second
 
-// replan publishes plans until one changes the members of a group, or of any with nil. It returns
+// replan publishes plans until one changes the members of a shard, or of any with nil. It returns
 // when that change is in a random phase, or after some time.
-func (s *simulation) replan(only *wire.GroupID) {
+func (s *simulation) replan(only *wire.ShardID) {
 	ch, reached := s.c.changes, false
-	ch.await(ch.anyPhase(), only, func(wire.GroupID) { reached = true })
+	ch.await(ch.anyPhase(), only, func(wire.ShardID) { reached = true })
 	s.planUntil(&reached, planFaults[:3], 6, 5*lossRetry)
 	ch.ambush = nil
 }
@@ -33,10 +33,10 @@ func (s *simulation) planUntil(reached *bool, mix []fault, plans int, each wire.
 	}
 }
 
-// loseInChange lets the group lose its state during a change of members or a move, and the operator
+// loseInChange lets the shard lose its state during a change of members or a move, and the operator
 // decide.
 func (l *loss) loseInChange() error {
-	c, g := l.c, l.group
+	c, g := l.c, l.shard
 	l.w.run(wire.Time(lossAfter), func() bool { return false })
 	l.nemesis.over, c.changes.faults, c.changes.ambush = true, false, nil
 	for _, h := range c.hosts {
@@ -46,8 +46,8 @@ func (l *loss) loseInChange() error {
 	l.w.run(l.w.now.Add(l.healing()), func() bool {
 		return !slices.ContainsFunc(c.hosts, func(h *host) bool { return h.name != "" && (!h.answers() || c.twinned(h.name) || h.lostAsMember()) })
 	})
-	if l.w.chance(0.3) && len(c.groups[g]) > 0 { // one replica misses the change
-		c.target = c.groups[g][l.w.rand.Intn(len(c.groups[g]))].host
+	if l.w.chance(0.3) && len(c.shards[g]) > 0 { // one replica misses the change
+		c.target = c.shards[g][l.w.rand.Intn(len(c.shards[g]))].host
 		if undo := l.nemesis.pause(); undo != nil {
 			defer undo()
 			l.w.after(l.w.between(0, 2*wire.Second), undo)
@@ -59,7 +59,7 @@ func (l *loss) loseInChange() error {
 	}
 	if c.plan.Moves {
 		g = l.reshard()
-		l.group = g
+		l.shard = g
 	}
 	roles := c.moves.rolesOf(g)
 	during := c.changes.phase(g) != unchanging
@@ -84,21 +84,21 @@ func (l *loss) loseInChange() error {
 // lostAsMember reports whether a member on the host has not recovered its state.
 func (h *host) lostAsMember() bool {
 	return slices.ContainsFunc(h.seats, func(s *hosted) bool {
-		return s.lost && slices.Contains(s.c.groupIDs(), s.group) && slices.Contains(s.c.members(s.group), h.name)
+		return s.lost && slices.Contains(s.c.shardIDs(), s.shard) && slices.Contains(s.c.members(s.shard), h.name)
 	})
 }
 
-// loseReplicas removes the state of all replicas of the group but a few of its latest members, and
-// in half of the runs their promises, too. The group must keep what the others have applied.
+// loseReplicas removes the state of all replicas of the shard but a few of its latest members, and
+// in half of the runs their promises, too. The shard must keep what the others have applied.
 func (l *loss) loseReplicas() {
-	c, g := l.c, l.group
+	c, g := l.c, l.shard
 	l.noteLoss()
 	members, spared, promises := slices.Clone(c.members(g)), 0, l.w.chance(0.5)
 	if l.w.chance(0.7) {
 		spared = 1 + l.w.rand.Intn(wire.MaxFailures(len(members)))
 	}
 	l.w.rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
-	for _, s := range c.groups[g] {
+	for _, s := range c.shards[g] {
 		if slices.Contains(members[:spared], s.host.name) {
 			l.survivors, l.torn = l.survivors+1, true
 			continue
@@ -116,9 +116,9 @@ func (l *loss) loseReplicas() {
 	c.copies[g] = c.bestCopy(g)
 }
 
-// recover does what `anode recover` does, until a majority of the group serves.
+// recover does what `anode recover` does, until a majority of the shard serves.
 func (l *loss) recover() (err error) {
-	c, g, waited := l.c, l.group, wire.Duration(0)
+	c, g, waited := l.c, l.shard, wire.Duration(0)
 	for end := l.w.now.Add(3 * l.plan().allow(acceptWithin)); l.w.now < end && l.w.failed == nil; {
 		l.w.after(lossRetry, func() {})
 		l.w.run(l.w.now.Add(lossRetry), func() bool { return false })
@@ -126,21 +126,21 @@ func (l *loss) recover() (err error) {
 			delete(c.copies, g)
 			return nil
 		}
-		group := slices.DeleteFunc(running(c.groups[g]), func(s *hosted) bool { return s.host.paused })
-		for _, i := range l.w.rand.Perm(len(group)) {
-			if s := group[i]; s.saysLost() {
+		shard := slices.DeleteFunc(running(c.shards[g]), func(s *hosted) bool { return s.host.paused })
+		for _, i := range l.w.rand.Perm(len(shard)) {
+			if s := shard[i]; s.saysLost() {
 				if err = c.acceptAt(s); err == nil {
 					break
 				}
 			}
 		}
-		i := slices.IndexFunc(group, func(s *hosted) bool { return s.engine.Change().Waits == paxos.WaitsForEntry })
+		i := slices.IndexFunc(shard, func(s *hosted) bool { return s.engine.Change().Waits == paxos.WaitsForEntry })
 		if waited += lossRetry; i < 0 {
 			waited = 0
-		} else if waited >= entryPatience && group[i].engine.PublishMembers() {
-			c.changes.groups[g].forced, waited = group[i].engine.State().Epoch, 0
+		} else if waited >= entryPatience && shard[i].engine.PublishMembers() {
+			c.changes.shards[g].forced, waited = shard[i].engine.State().Epoch, 0
 			c.situations[changeForced]++
-			group[i].plan(0)
+			shard[i].plan(0)
 		}
 	}
 	return l.failed(fmt.Sprint("the group does not serve again; the last refusal: ", err))
@@ -152,7 +152,7 @@ func (c *cluster) acceptAt(s *hosted) error {
 	if err := s.engine.AcceptLoss(s.host.clock.read(c.w.now)); err != nil {
 		return err
 	}
-	c.decided[s.group] = max(c.decided[s.group], first(next), first(s.engine.State().Epoch))
+	c.decided[s.shard] = max(c.decided[s.shard], first(next), first(s.engine.State().Epoch))
 	s.plan(0)
 	return nil
 }

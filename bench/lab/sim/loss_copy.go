@@ -11,7 +11,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// continued counts lost groups that continued from a copy, and inherited counts the keys that they
+// continued counts lost shards that continued from a copy, and inherited counts the keys that they
 // had.
 const (
 	continued = "lost group that continued from a surviving copy"
@@ -23,9 +23,9 @@ type copied map[string]txn.Position
 
 // bestCopy returns the state of the replica that has applied the most, among those that have kept
 // their state, or nil.
-func (c *cluster) bestCopy(g wire.GroupID) copied {
+func (c *cluster) bestCopy(g wire.ShardID) copied {
 	var best *hosted
-	for _, s := range running(c.groups[g]) {
+	for _, s := range running(c.shards[g]) {
 		if !s.engine.State().Role.HasState || s.dropped() {
 			continue
 		}
@@ -48,11 +48,11 @@ func (c *cluster) bestCopy(g wire.GroupID) copied {
 // expectCopy checks that a replica that begins a new epoch has everything that the best copy had.
 // Entries in the copy's own log may have changed keys since, or deleted them without a trace.
 func (c *cluster) expectCopy(s *hosted) {
-	held := c.copies[s.group]
+	held := c.copies[s.shard]
 	if held == nil {
 		return
 	}
-	delete(c.copies, s.group)
+	delete(c.copies, s.shard)
 	c.situations[continued]++
 	for key, at := range held {
 		if !s.engine.Participant().Ownership().Slots.HasKey([]byte(key)) {
@@ -67,16 +67,16 @@ func (c *cluster) expectCopy(s *hosted) {
 	}
 }
 
-// serves reports whether the lost group serves again.
+// serves reports whether the lost shard serves again.
 func (l *loss) serves() bool {
-	return slices.ContainsFunc(running(l.c.groups[l.group]), func(s *hosted) bool {
+	return slices.ContainsFunc(running(l.c.shards[l.shard]), func(s *hosted) bool {
 		now := s.engine.State()
-		return now.Role.Serving && now.Epoch >= l.c.decided[l.group]
+		return now.Role.Serving && now.Epoch >= l.c.decided[l.shard]
 	})
 }
 
-// judgeAfter checks the history of all groups since the lost group serves again. Each earlier write
-// may exist or be missing, because the loss may have removed a part of a transaction. A group
+// judgeAfter checks the history of all shards since the lost shard serves again. Each earlier write
+// may exist or be missing, because the loss may have removed a part of a transaction. A shard
 // without a surviving copy must have none of the writes that were committed before the loss.
 func (l *loss) judgeAfter() error {
 	final, err := l.readFinal()
@@ -84,7 +84,7 @@ func (l *loss) judgeAfter() error {
 		return err
 	}
 	var after check.History
-	// A transaction with a vote from before the loss can still commit in the other groups, and
+	// A transaction with a vote from before the loss can still commit in the other shards, and
 	// changes the total of the accounts then. lastTorn is when the last of them has ended.
 	var lastTorn int64
 	for i, t := range l.history {
@@ -96,7 +96,7 @@ func (l *loss) judgeAfter() error {
 			continue
 		}
 		for _, op := range onlyWrites(t).Ops {
-			if (slices.Contains(l.groupsIn(i, op.Key), l.group) || l.exposed.HasKey([]byte(op.Key))) && t.Start <= int64(l.lossAt) {
+			if (slices.Contains(l.shardsIn(i, op.Key), l.shard) || l.exposed.HasKey([]byte(op.Key))) && t.Start <= int64(l.lossAt) {
 				if t.End != check.Never { // an expiry has no end, and changes no account
 					lastTorn = max(lastTorn, t.End)
 				}

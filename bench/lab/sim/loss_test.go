@@ -13,8 +13,8 @@ import (
 )
 
 // Every host restarts at once, some with new disks. The history until then is checked by itself.
-// Then the groups must report the loss, and no client may get a wrong answer. When the loss is
-// accepted, the clients continue with empty groups.
+// Then the shards must report the loss, and no client may get a wrong answer. When the loss is
+// accepted, the clients continue with empty shards.
 func TestSlowAllDownAtOnce(t *testing.T) {
 	for seed := int64(1); seed <= 10; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -25,9 +25,9 @@ func TestSlowAllDownAtOnce(t *testing.T) {
 	}
 }
 
-// One group of several is lost. Within a few seeds that happens while transactions are prepared
+// One shard of several is lost. Within a few seeds that happens while transactions are prepared
 // there and elsewhere, and some of those are given up.
-func TestSlowAGroupIsLost(t *testing.T) {
+func TestSlowAShardIsLost(t *testing.T) {
 	met := map[string]int{}
 	for seed := int64(1); seed <= 20; seed++ {
 		report, err := RunLoss(seed)
@@ -51,17 +51,17 @@ func TestSlowAGroupIsLost(t *testing.T) {
 func TestAKilledLeaderHasTheNewestState(t *testing.T) {
 	s := newSimulation(1)
 	s.startCallers(0)
-	group := s.c.groups[0]
+	shard := s.c.shards[0]
 	var leader *hosted
 	ahead := func() bool {
-		leader = slices.MaxFunc(group, func(a, b *hosted) int { return cmp.Compare(appliedBy(a), appliedBy(b)) })
-		return !slices.ContainsFunc(group, func(h *hosted) bool { return h != leader && appliedBy(h) == appliedBy(leader) })
+		leader = slices.MaxFunc(shard, func(a, b *hosted) int { return cmp.Compare(appliedBy(a), appliedBy(b)) })
+		return !slices.ContainsFunc(shard, func(h *hosted) bool { return h != leader && appliedBy(h) == appliedBy(leader) })
 	}
 	if !s.w.run(wire.Time(5*wire.Second), ahead) {
 		t.Fatal("no replica gets ahead")
 	}
 	engine := leader.engine
-	if leader.kill(); !slices.Contains(newestEngines(group), engine) {
+	if leader.kill(); !slices.Contains(newestEngines(shard), engine) {
 		t.Error("the state of the killed leader is left out")
 	}
 }
@@ -148,8 +148,8 @@ func (d *disaster) crashAll() {
 }
 
 func (d *disaster) allSayLost() string {
-	for _, group := range d.c.groups {
-		for _, s := range group {
+	for _, shard := range d.c.shards {
+		for _, s := range shard {
 			if s.engine == nil || !s.engine.State().Lost {
 				return fmt.Sprintf("%v does not say that its group is lost", s)
 			}
@@ -160,8 +160,8 @@ func (d *disaster) allSayLost() string {
 
 // closed checks that nobody serves, and that nothing which began after the crash was answered.
 func (d *disaster) closed() error {
-	for _, group := range d.c.groups {
-		for _, s := range group {
+	for _, shard := range d.c.shards {
+		for _, s := range shard {
 			if st := s.engine.State(); st.Role.Serving || st.Status != paxos.Recovering {
 				return fmt.Errorf("%v is %v", s, st.Status)
 			}
@@ -176,11 +176,11 @@ func (d *disaster) closed() error {
 	return nil
 }
 
-// accept decides at one replica of each group.
+// accept decides at one replica of each shard.
 func (d *disaster) accept() error {
 	d.accepted = d.w.now
-	for g, group := range d.c.groups {
-		s := group[d.w.rand.Intn(len(group))]
+	for g, shard := range d.c.shards {
+		s := shard[d.w.rand.Intn(len(shard))]
 		d.c.decided[g], _ = s.engine.State().Epoch.Next()
 		t := s.host.clock.read(d.w.now)
 		if err := s.engine.AcceptLoss(t); err != nil {
@@ -194,9 +194,9 @@ func (d *disaster) accept() error {
 }
 
 func (d *disaster) allServe() string {
-	for g, group := range d.c.groups {
+	for g, shard := range d.c.shards {
 		serves := false
-		for _, s := range group {
+		for _, s := range shard {
 			st := s.engine.State()
 			serves = serves || st.Role.Serving
 			if st.Status != paxos.Normal || st.Epoch != d.c.decided[g] {
@@ -210,8 +210,8 @@ func (d *disaster) allServe() string {
 	return ""
 }
 
-// idle says what is not finished. A transaction over several groups, prepared in the new generation
-// of one and in the old one of another, stays in doubt: what the other group knew of it is lost,
+// idle says what is not finished. A transaction over several shards, prepared in the new generation
+// of one and in the old one of another, stays in doubt: what the other shard knew of it is lost,
 // and an operator decides.
 func (d *disaster) idle() string {
 	for _, c := range d.clients {

@@ -31,8 +31,8 @@ const (
 func (c *cluster) addSpares() {
 	ch := &changes{c: c, facts: directory.New(&c.topology), names: len(c.hosts)}
 	c.changes = ch
-	for _, group := range c.topology.Groups {
-		ch.addLineage(group.Members)
+	for _, shard := range c.topology.Groups {
+		ch.addLineage(shard.Members)
 	}
 	ch.present.set(topologyReply(&ch.facts, &ch.facts))
 	for range c.plan.Spares {
@@ -42,7 +42,7 @@ func (c *cluster) addSpares() {
 	for _, h := range c.hosts {
 		for g, s := range h.seats {
 			if s == nil { // it has the newest version of the program
-				h.seats[g] = &hosted{c: c, host: h, group: wire.GroupID(g), self: paxos.Guest, starts: 1}
+				h.seats[g] = &hosted{c: c, host: h, shard: wire.ShardID(g), self: paxos.Guest, starts: 1}
 				h.seats[g].journal.s = h.seats[g]
 			}
 		}

@@ -17,7 +17,7 @@ type moves struct {
 	c      *cluster
 	shards []*owner
 	// ambush, if set, is called after each turn of a leader.
-	ambush func(wire.GroupID)
+	ambush func(wire.ShardID)
 }
 
 // owner is the latest state that a leader of a shard has served with. Deposed leaders are left to
@@ -36,7 +36,7 @@ type owner struct {
 }
 
 func (m *moves) addShard() {
-	own := slots.AtFounding(m.c.topology.Map, wire.GroupID(len(m.shards)))
+	own := slots.AtFounding(m.c.topology.Map, wire.ShardID(len(m.shards)))
 	m.shards = append(m.shards, &owner{Ownership: move.Ownership{Slots: own}, last: own, ever: own})
 }
 
@@ -48,7 +48,7 @@ func ownedAt(state *participant.Reader, key []byte, at txn.Timestamp) bool {
 
 // inspect follows a shard through its moves, after a turn of one of its replicas.
 func (m *moves) inspect(s *hosted) {
-	o, state := m.shards[s.group], s.engine.Participant()
+	o, state := m.shards[s.shard], s.engine.Participant()
 	if state.Applied() < o.applied {
 		return
 	}
@@ -70,7 +70,7 @@ func (m *moves) inspect(s *hosted) {
 	}
 	o.holding = o.Out.Number != 0 && o.Out.Released == 0 && s.engine.Slots().Step == slots.Holding
 	if m.ambush != nil {
-		m.ambush(s.group)
+		m.ambush(s.shard)
 	}
 }
 
@@ -96,7 +96,7 @@ func (m *moves) countAttempts(o *owner, was *move.Ownership) {
 
 // gain checks that no other shard owns the slots that the shard of a leader has got.
 func (m *moves) gain(s *hosted, gained slots.Set) {
-	o := m.shards[s.group]
+	o := m.shards[s.shard]
 	for g, other := range m.shards {
 		if other == o || !other.last.Overlaps(gained) {
 			continue
@@ -104,20 +104,20 @@ func (m *moves) gain(s *hosted, gained slots.Set) {
 		if twice := other.Slots.Intersect(gained); len(twice) > 0 {
 			m.c.w.fail("%v: serves the slots %v, and so does shard %d", s, twice, g)
 		}
-		if other.last = other.last.Minus(gained); other.gave.Target == s.group && other.gave.Slots.Equal(gained) {
-			m.countTaken(s, wire.GroupID(g))
+		if other.last = other.last.Minus(gained); other.gave.Target == s.shard && other.gave.Slots.Equal(gained) {
+			m.countTaken(s, wire.ShardID(g))
 		}
 	}
 	o.last, o.ever = o.last.Union(gained), o.ever.Union(gained)
 }
 
 // countTaken records that the shard of a leader has taken the last move of a source.
-func (m *moves) countTaken(s *hosted, source wire.GroupID) {
+func (m *moves) countTaken(s *hosted, source wire.ShardID) {
 	c, from := m.c, m.shards[source]
-	if c.situations[slotsTaken]++; m.shards[s.group].ever.Overlaps(from.gave.Slots) {
+	if c.situations[slotsTaken]++; m.shards[s.shard].ever.Overlaps(from.gave.Slots) {
 		c.situations[slotsReturned]++
 	}
-	if c.changes.phase(source) != unchanging || c.changes.phase(s.group) != unchanging {
+	if c.changes.phase(source) != unchanging || c.changes.phase(s.shard) != unchanging {
 		c.situations[moveInChange]++
 	}
 	for key := range s.engine.Participant().Store().Ascend([]byte(expiringPrefix), []byte{expiringPrefix[0] + 1}, mvcc.Newest) {
@@ -126,12 +126,12 @@ func (m *moves) countTaken(s *hosted, source wire.GroupID) {
 		}
 	}
 	if c.access != nil {
-		c.access.admin.inherit(s.group, source, from.gaveAt)
+		c.access.admin.inherit(s.shard, source, from.gaveAt)
 	}
 }
 
 // step returns the step and the target of the move of a source. The step is empty without a move.
-func (m *moves) step(source wire.GroupID) (moveStep, wire.GroupID) {
+func (m *moves) step(source wire.ShardID) (moveStep, wire.ShardID) {
 	switch o := m.shards[source]; {
 	case o.Out.Number == 0 && o.Foreign.Overlaps(o.gave.Slots):
 		return stepPurging, o.gave.Target
@@ -149,8 +149,8 @@ func (m *moves) step(source wire.GroupID) (moveStep, wire.GroupID) {
 }
 
 // rolesOf returns the parts that a shard has in moves now.
-func (m *moves) rolesOf(g wire.GroupID) (roles []role) {
-	for source := range wire.GroupID(len(m.shards)) {
+func (m *moves) rolesOf(g wire.ShardID) (roles []role) {
+	for source := range wire.ShardID(len(m.shards)) {
 		switch step, target := m.step(source); {
 		case step == "":
 		case g == source:
@@ -164,10 +164,10 @@ func (m *moves) rolesOf(g wire.GroupID) (roles []role) {
 
 // await draws a role, and calls then shortly after a shard has got it. The steps are too short for
 // faults that come at random times. Most is at stake between Release and Finish.
-func (m *moves) await(then func(wire.GroupID)) {
+func (m *moves) await(then func(wire.ShardID)) {
 	w, steps := m.c.w, append([]moveStep{stepReleased, stepTaken}, moveSteps...)
 	wanted := role{[]string{asSource, asTarget}[w.rand.Intn(2)], steps[w.rand.Intn(len(steps))]}
-	m.ambush = func(g wire.GroupID) {
+	m.ambush = func(g wire.ShardID) {
 		if slices.Contains(m.rolesOf(g), wanted) {
 			m.ambush = nil
 			w.after([]wire.Duration{0, w.between(0, wire.Millisecond), w.between(0, 5*wire.Millisecond)}[w.rand.Intn(3)], func() { then(g) })
@@ -177,15 +177,15 @@ func (m *moves) await(then func(wire.GroupID)) {
 
 // countKill counts the situations in which a replica is killed.
 func (m *moves) countKill(s *hosted) {
-	for _, r := range m.rolesOf(s.group) {
-		if m.shards[s.group].leader == s && s.seen.Role.Serving {
+	for _, r := range m.rolesOf(s.shard) {
+		if m.shards[s.shard].leader == s && s.seen.Role.Serving {
 			m.c.situations[r.leaderDies()]++
 		}
 	}
 }
 
 // countPowerCut counts the situations in which a majority of a shard loses power.
-func (m *moves) countPowerCut(g wire.GroupID) {
+func (m *moves) countPowerCut(g wire.ShardID) {
 	for _, r := range m.rolesOf(g) {
 		m.c.situations[r.losesPower()]++
 	}
@@ -193,7 +193,7 @@ func (m *moves) countPowerCut(g wire.GroupID) {
 
 // atStake returns the slots whose keys may be lost with a shard, and those of them that no move can
 // bring back.
-func (m *moves) atStake(lost wire.GroupID) (exposed, only slots.Set) {
+func (m *moves) atStake(lost wire.ShardID) (exposed, only slots.Set) {
 	exposed, only = slots.All(), m.shards[lost].Slots
 	for _, o := range m.shards {
 		if only = only.Minus(o.Out.Slots); o == m.shards[lost] {
@@ -208,10 +208,10 @@ func (m *moves) atStake(lost wire.GroupID) (exposed, only slots.Set) {
 
 // checkRemoval checks the replica of a removed shard that is about to be deleted.
 func (m *moves) checkRemoval(s *hosted) {
-	if o := m.shards[s.group]; len(o.last) > 0 {
+	if o := m.shards[s.shard]; len(o.last) > 0 {
 		m.c.w.fail("%v: is deleted, and no other shard has taken the slots %v", s, o.last)
 	}
-	if len(m.c.groups[s.group]) == 1 {
+	if len(m.c.shards[s.shard]) == 1 {
 		m.c.situations[shardRemoved]++
 	}
 }
@@ -225,7 +225,7 @@ func (m *moves) unrest() string {
 	owned := 0
 	for g, o := range m.shards {
 		switch owned += o.Slots.Count(); {
-		case m.c.removed(wire.GroupID(g)) && len(m.c.groups[g]) == 0:
+		case m.c.removed(wire.ShardID(g)) && len(m.c.shards[g]) == 0:
 		case o.Out.Number != 0 || o.In.Attempt != 0 || len(o.Foreign) > 0:
 			return "a move has not ended"
 		case g > 0 && len(o.Slots) == 0:
@@ -240,12 +240,12 @@ func (m *moves) unrest() string {
 			continue
 		}
 		for g := range h.node.stored.Plan.Slots {
-			if len(h.node.stored.Awaited(wire.GroupID(g))) > 0 {
+			if len(h.node.stored.Awaited(wire.ShardID(g))) > 0 {
 				return "the slots are not those of the plan"
 			}
 		}
 		for g, o := range m.shards {
-			if fact := h.node.stored.SlotsOf(wire.GroupID(g)); !fact.Removed && (fact.Version != o.Version || !fact.Slots.Equal(o.Slots)) {
+			if fact := h.node.stored.SlotsOf(wire.ShardID(g)); !fact.Removed && (fact.Version != o.Version || !fact.Slots.Equal(o.Slots)) {
 				return fmt.Sprintf("%s does not know the slots of shard %d", h.name, g)
 			}
 		}
@@ -255,9 +255,9 @@ func (m *moves) unrest() string {
 
 // judge checks that no replica of a cluster at rest has a key of another shard.
 func (m *moves) judge() error {
-	for _, s := range running(m.c.groups...) {
+	for _, s := range running(m.c.shards...) {
 		for key := range s.engine.Participant().Store().Ascend(nil, nil, mvcc.Newest) {
-			if g := m.c.groupOf(key); g != s.group {
+			if g := m.c.shardOf(key); g != s.shard {
 				return fmt.Errorf("%v still has the key %q of %v", s, key, g)
 			}
 		}
@@ -266,7 +266,7 @@ func (m *moves) judge() error {
 }
 
 // describe lists the slots and the moves of a shard, for the report of a failure.
-func (m *moves) describe(g wire.GroupID) string {
+func (m *moves) describe(g wire.ShardID) string {
 	o, facts := m.shards[g], &m.c.changes.facts
 	if o.leader == nil {
 		return ""

@@ -33,8 +33,8 @@ func (n *nemesis) startMoves() {
 	w.after(w.between(100*wire.Millisecond, 400*wire.Millisecond), next)
 }
 
-// strike aims a fault at the leader of a group, or changes the plan.
-func (n *nemesis) strike(g wire.GroupID) {
+// strike aims a fault at the leader of a shard, or changes the plan.
+func (n *nemesis) strike(g wire.ShardID) {
 	c := n.c
 	if n.over {
 		return
@@ -52,7 +52,7 @@ const longSilence = "long silence"
 
 // silence mutes the leader of a source for longer than its target keeps a copy. The clock of the
 // target leaps, so that the run need not wait for that.
-func (n *nemesis) silence(source wire.GroupID) func() {
+func (n *nemesis) silence(source wire.ShardID) func() {
 	c := n.c
 	_, target := c.moves.step(source)
 	if c.moves.shards[target].leader == nil {
@@ -68,8 +68,8 @@ func (n *nemesis) silence(source wire.GroupID) func() {
 // their disks before a majority had their first entry. They cannot tell that they had nothing.
 func (c *cluster) recoverUnused() {
 	blank := func(s *hosted) bool { return s.journal.disk.last() <= s.journal.disk.view.Epoch().Base() }
-	for _, s := range running(c.groups[c.plan.Groups:]...) {
-		g, o := s.group, c.moves.shards[s.group]
+	for _, s := range running(c.shards[c.plan.Shards:]...) {
+		g, o := s.shard, c.moves.shards[s.shard]
 		unused := o.leader == nil || c.plan.async() && len(o.ever) == 0 && c.majority(g, c.members(g), blank)
 		if unused && !s.host.paused && s.saysLost() && c.acceptAt(s) == nil {
 			c.situations[unusedRecovered]++
@@ -80,12 +80,12 @@ func (c *cluster) recoverUnused() {
 
 // reshard publishes plans until a move is in a random step, and returns its source or its target.
 // After some time it gives up, and returns shard 0.
-func (s *simulation) reshard() (group wire.GroupID) {
+func (s *simulation) reshard() (shard wire.ShardID) {
 	reached := false
-	s.c.moves.await(func(g wire.GroupID) { group, reached = g, true })
+	s.c.moves.await(func(g wire.ShardID) { shard, reached = g, true })
 	s.planUntil(&reached, slotFaults[:3], 4, 3*lossRetry)
 	s.c.moves.ambush = nil
-	return group
+	return shard
 }
 
 // planShards gives a node a plan with more shards than it has planned so far, or fewer.

@@ -93,7 +93,7 @@ const (
 // and hidden keys are gone. So all its times are shorter.
 func (p *Plan) drawMoves(seed int64, m Mode) {
 	r := rand.New(rand.NewSource(seed ^ 0x6d6f766573))
-	p.Moves, p.OlderLevel, p.Groups = true, false, min(p.Groups, 2+r.Intn(2))
+	p.Moves, p.OlderLevel, p.Shards = true, false, min(p.Shards, 2+r.Intn(2))
 	p.MoveBytes, p.LoadBytes = []int64{8 << 10, 1 << 30}[r.Intn(2)], []int64{600, 2 << 10, 1 << 20}[r.Intn(3)]
 	if m.Power || p.Large {
 		p.MoveBytes, p.LoadBytes = 8*p.MoveBytes, 4*p.LoadBytes
@@ -143,10 +143,10 @@ func (p Plan) historyBytes() int64 {
 	return historyBytes
 }
 
-// mostGroups returns a number above that of every group.
-func (p Plan) mostGroups() int {
+// mostShards returns a number above that of every shard.
+func (p Plan) mostShards() int {
 	if p.Moves {
 		return mostShards
 	}
-	return p.Groups
+	return p.Shards
 }

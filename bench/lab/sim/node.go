@@ -232,8 +232,8 @@ func (n *node) store(file directory.File, digest uint64) {
 	*n.host.file, n.view = file, n.core.Stored(file.Directory, digest)
 }
 
-// news returns what the replica of a group has to know.
-func (n *node) news(g wire.GroupID) *hosting.News {
+// news returns what the replica of a shard has to know.
+func (n *node) news(g wire.ShardID) *hosting.News {
 	news := hosting.NewsOf(n.core, n.view, g)
 	news.Leader = n.duties.Leader(n.host.clock.read(n.c.w.now).Now, n.stored, g)
 	return &news
@@ -245,10 +245,10 @@ func (n *node) work() {
 	var held []directory.Held
 	for _, s := range h.hosted {
 		if s.replica != nil {
-			held = append(held, hosting.Tell(s.replica, n.news(s.group)))
+			held = append(held, hosting.Tell(s.replica, n.news(s.shard)))
 			s.plan(0)
 		} else if _, written, _ := replica.Load(&s.disk); written {
-			held = append(held, directory.Held{Shard: s.group, Stopped: true})
+			held = append(held, directory.Held{Shard: s.shard, Stopped: true})
 		}
 	}
 	now := h.clock.read(n.c.w.now).Now
@@ -278,10 +278,10 @@ func (n *node) work() {
 	}
 }
 
-// appear adds a replica to those of its host and of its group, and opens its port.
+// appear adds a replica to those of its host and of its shard, and opens its port.
 func (s *hosted) appear() {
 	if c, h := s.c, s.host; !slices.Contains(h.hosted, s) {
-		h.hosted, c.groups[s.group] = append(slices.Clip(h.hosted), s), append(slices.Clip(c.groups[s.group]), s)
+		h.hosted, c.shards[s.shard] = append(slices.Clip(h.hosted), s), append(slices.Clip(c.shards[s.shard]), s)
 	}
 	if s.port == nil || s.port.closed {
 		s.listen()
@@ -292,7 +292,7 @@ func (s *hosted) appear() {
 func (s *hosted) vanish() {
 	is := func(other *hosted) bool { return other == s }
 	c, h := s.c, s.host
-	h.hosted, c.groups[s.group] = slices.DeleteFunc(slices.Clone(h.hosted), is), slices.DeleteFunc(slices.Clone(c.groups[s.group]), is)
+	h.hosted, c.shards[s.shard] = slices.DeleteFunc(slices.Clone(h.hosted), is), slices.DeleteFunc(slices.Clone(c.shards[s.shard]), is)
 	c.net.close(s.port)
 }
 

@@ -83,8 +83,8 @@ func (n *nemesis) propose(at *node, wish directory.Wish) (directory.Plan, bool) 
 	}
 	p, err := d.NextPlan(wish)
 	p.Counter, p.ID = d.Plan.Counter+1, c.w.rand.Uint64()
-	founded := !slices.ContainsFunc(d.Shards[:c.plan.Groups], func(s directory.Shard) bool { return !s.Served })
-	return p, err == nil && founded && len(p.Members) <= c.plan.mostGroups() && (!c.changes.faults || c.changes.allows(p))
+	founded := !slices.ContainsFunc(d.Shards[:c.plan.Shards], func(s directory.Shard) bool { return !s.Served })
+	return p, err == nil && founded && len(p.Members) <= c.plan.mostShards() && (!c.changes.faults || c.changes.allows(p))
 }
 
 // publish gives a plan to a node, as a command does that is interrupted then.
@@ -122,7 +122,7 @@ func (n *nemesis) change(replicas int, drained ...string) func() {
 
 func (n *nemesis) rebalance() func() { return n.change(0) }
 
-// resize gives the groups three members if they have more, and else five.
+// resize gives the shards three members if they have more, and else five.
 func (n *nemesis) resize() func() {
 	if len(n.c.members(0)) == 3 {
 		return n.change(5)
@@ -130,10 +130,10 @@ func (n *nemesis) resize() func() {
 	return n.change(3)
 }
 
-// anyMember returns the name of a member of some group.
+// anyMember returns the name of a member of some shard.
 func (n *nemesis) anyMember() string {
 	r := n.c.w.rand
-	members := n.c.members(wire.GroupID(r.Intn(len(n.c.groups))))
+	members := n.c.members(wire.ShardID(r.Intn(len(n.c.shards))))
 	return members[r.Intn(len(members))]
 }
 
@@ -176,7 +176,7 @@ func (n *nemesis) drainDead() func() {
 	return look
 }
 
-// needs reports whether the latest plan that a node still has wants a node for any group, and
+// needs reports whether the latest plan that a node still has wants a node for any shard, and
 // whether it is a published member.
 func (ch *changes) needs(name string) (wanted, member bool) {
 	d := directory.Directory{Shards: ch.facts.Shards, Slots: ch.facts.Slots}
@@ -224,10 +224,10 @@ func (n *nemesis) twoPlans() func() {
 	return func() {}
 }
 
-// remove removes a node that no group has or may get. Another one joins soon after.
+// remove removes a node that no shard has or may get. Another one joins soon after.
 func (n *nemesis) remove() func() {
 	c, at, h := n.c, n.read(), n.c.anyHost()
-	if at == nil || !h.answers() || c.twinned(h.name) || at.host == h || slices.ContainsFunc(c.changes.possibleGroups(), func(g wire.GroupID) bool {
+	if at == nil || !h.answers() || c.twinned(h.name) || at.host == h || slices.ContainsFunc(c.changes.possibleShards(), func(g wire.ShardID) bool {
 		return slices.ContainsFunc(c.changes.quorums(g, c.changes.plans), func(q quorum) bool { return slices.Contains(q.names, h.name) })
 	}) {
 		return nil
@@ -244,12 +244,12 @@ func (n *nemesis) remove() func() {
 	}
 }
 
-// await calls then shortly after a group has reached a phase of a change. The phases are too short
+// await calls then shortly after a shard has reached a phase of a change. The phases are too short
 // for faults that come at random times.
-func (ch *changes) await(p phase, only *wire.GroupID, then func(wire.GroupID)) {
+func (ch *changes) await(p phase, only *wire.ShardID, then func(wire.ShardID)) {
 	w := ch.c.w
 	ch.ambush = func(s *hosted) {
-		if g := s.group; *cmp.Or(only, &g) == g && ch.phase(g) == p {
+		if g := s.shard; *cmp.Or(only, &g) == g && ch.phase(g) == p {
 			ch.ambush = nil
 			w.after([]wire.Duration{0, w.between(0, wire.Millisecond), w.between(0, 5*wire.Millisecond)}[w.rand.Intn(3)], func() { then(g) })
 		}
@@ -264,24 +264,24 @@ func (ch *changes) anyPhase() phase {
 // layAmbush aims the next fault at a phase of a change, and at the leader or another replica.
 func (n *nemesis) layAmbush() {
 	c := n.c
-	c.changes.await(c.changes.anyPhase(), nil, func(g wire.GroupID) {
-		group := running(c.groups[g])
-		if n.over || len(group) == 0 {
+	c.changes.await(c.changes.anyPhase(), nil, func(g wire.ShardID) {
+		shard := running(c.shards[g])
+		if n.over || len(shard) == 0 {
 			return
 		}
-		i := c.w.rand.Intn(len(group))
+		i := c.w.rand.Intn(len(shard))
 		mix := slices.Concat(n.mix, machineFaults[:3], []fault{{"cancel", (*nemesis).cancel}})
 		switch c.w.rand.Intn(5) {
 		case 0, 1:
-			i, mix = slices.IndexFunc(group, func(s *hosted) bool { return s.seen.Role.Leads }), faults[:2]
+			i, mix = slices.IndexFunc(shard, func(s *hosted) bool { return s.seen.Role.Leads }), faults[:2]
 			if c.plan.Journal {
 				mix = slices.Concat(mix, journalFaults[:2])
 			}
 		case 2:
-			i, mix = slices.IndexFunc(group, (*hosted).learns), faults[:2]
+			i, mix = slices.IndexFunc(shard, (*hosted).learns), faults[:2]
 		}
 		if i >= 0 {
-			c.target = group[i].host
+			c.target = shard[i].host
 			n.injectOne(mix)
 			c.target = nil
 		}

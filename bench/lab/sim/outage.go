@@ -84,9 +84,9 @@ func (p *powerLoss) outage() {
 
 // cutShard lets the disks of a shard hang, and then cuts the power of its hosts. A move has them
 // write at once, so a power cut would otherwise seldom take one of its entries.
-func (p *powerLoss) cutShard(g wire.GroupID) {
+func (p *powerLoss) cutShard(g wire.ShardID) {
 	var victims []*host
-	for _, s := range p.c.groups[g] {
+	for _, s := range p.c.shards[g] {
 		s.journal.hangs, victims = true, append(victims, s.host)
 	}
 	p.nemesis.count["disks hang"]++
@@ -152,9 +152,9 @@ func (p *powerLoss) cutPower(h *host) {
 	p.c.kill(h)
 	for _, s := range h.hosted {
 		lost := func(members []string) bool {
-			return p.c.majority(s.group, members, (*hosted).lacksState)
+			return p.c.majority(s.shard, members, (*hosted).lacksState)
 		}
-		if g := s.group; slices.ContainsFunc(p.c.configurations(g), lost) {
+		if g := s.shard; slices.ContainsFunc(p.c.configurations(g), lost) {
 			p.c.decided[g], _ = max(p.c.decided[g], p.c.epochs[g]).Next()
 			p.memory.void = true
 			p.c.moves.countPowerCut(g)
@@ -168,7 +168,7 @@ func (s *hosted) lacksState() bool {
 	return s.lost || s.engine != nil && s.engine.State().Status == paxos.Recovering
 }
 
-func (p *powerLoss) majority(g wire.GroupID, is func(*hosted) bool) bool {
+func (p *powerLoss) majority(g wire.ShardID, is func(*hosted) bool) bool {
 	return p.c.majority(g, p.c.members(g), is)
 }
 
@@ -191,11 +191,11 @@ func (p *powerLoss) countCut(s *hosted) {
 	}
 }
 
-// stayDown sometimes leaves the power off for longer than the other groups remember a commit, and
+// stayDown sometimes leaves the power off for longer than the other shards remember a commit, and
 // rarely for longer than they wait for anything.
 func (p *powerLoss) stayDown() {
 	switch share := p.w.rand.Float64(); {
-	case !p.someGroupDown():
+	case !p.someShardDown():
 	case p.report.Seed%50 == 0 && (!p.plan().Moves || p.report.Seed%250 == 0) && p.c.situations[outageMinutes] == 0: // too slow for more seeds
 		p.c.situations[outageMinutes]++
 		p.idle(p.w.between(125*wire.Second, 150*wire.Second))
@@ -205,7 +205,7 @@ func (p *powerLoss) stayDown() {
 	}
 }
 
-// idle lets a long time pass with little load. In the end the groups that run get enough work to
+// idle lets a long time pass with little load. In the end the shards that run get enough work to
 // forget what is old.
 func (p *powerLoss) idle(d wire.Duration) {
 	p.wait(wire.Second)
@@ -214,7 +214,7 @@ func (p *powerLoss) idle(d wire.Duration) {
 	p.work(busyFor)
 }
 
-// restore starts the hosts. Sometimes the last ones come when groups have gone on without them,
+// restore starts the hosts. Sometimes the last ones come when shards have gone on without them,
 // and rarely minutes after the others.
 func (p *powerLoss) restore(hosts []*host) {
 	early, share := len(hosts), p.w.rand.Float64()
@@ -237,7 +237,7 @@ func (p *powerLoss) restore(hosts []*host) {
 	if early == len(hosts) {
 		return
 	}
-	before := make([]wire.Epoch, p.plan().mostGroups())
+	before := make([]wire.Epoch, p.plan().mostShards())
 	copy(before, p.c.epochs)
 	p.await(2*coldStartAfter+wire.Second, p.serves)
 	if p.expectService(before); minutes && early < len(hosts)-1 {
@@ -245,7 +245,7 @@ func (p *powerLoss) restore(hosts []*host) {
 		p.idle(p.w.between(125*wire.Second, 150*wire.Second))
 	}
 	for _, h := range hosts[early:] {
-		if h.down && slices.ContainsFunc(h.hosted, func(s *hosted) bool { return p.c.epochs[s.group] > before[s.group] }) {
+		if h.down && slices.ContainsFunc(h.hosted, func(s *hosted) bool { return p.c.epochs[s.shard] > before[s.shard] }) {
 			p.c.situations[coldWithout]++
 		}
 		p.c.start(h)

@@ -9,7 +9,7 @@ import (
 
 // Plan describes a run. It is drawn from the seed.
 type Plan struct {
-	Hosts, Replicas, Groups, Clients int
+	Hosts, Replicas, Shards, Clients int
 	// Registers, Lists and Accounts are the numbers of keys of each kind.
 	Registers, Lists, Accounts int
 	// Faults is how long faults are injected. It is extended if too little has happened.
@@ -58,7 +58,7 @@ type Plan struct {
 	// Access says that frames are encrypted, and that clients are users with limited permissions.
 	Access bool
 	Roll   Roll
-	// Moves says that slots move. Groups then describes the founding. MoveBytes and LoadBytes are
+	// Moves says that slots move. Shards then describes the founding. MoveBytes and LoadBytes are
 	// the sizes of a move and of its batches.
 	Moves                bool
 	MoveBytes, LoadBytes int64
@@ -78,7 +78,7 @@ const (
 func drawPlan(r *rand.Rand) Plan {
 	p := Plan{
 		Replicas: []int{3, 3, 3, 5}[r.Intn(4)],
-		Groups:   1 + r.Intn(3),
+		Shards:   1 + r.Intn(3),
 		Clients:  3 + r.Intn(4),
 		Faults:   minTime + wire.Duration(r.Int63n(int64(wire.Second))),
 		Window:   []int{1, 4, 64}[r.Intn(3)],
@@ -98,11 +98,11 @@ func drawPlan(r *rand.Rand) Plan {
 	return p
 }
 
-// drawFive gives most clusters with five hosts and three replicas five groups. Then each host has
-// three replicas, and no two groups have the same hosts. It uses a random stream of its own.
+// drawFive gives most clusters with five hosts and three replicas five shards. Then each host has
+// three replicas, and no two shards have the same hosts. It uses a random stream of its own.
 func (p *Plan) drawFive(seed int64) {
 	if p.Hosts == 5 && p.Replicas == 3 && rand.New(rand.NewSource(seed^0x66697665)).Intn(3) > 0 {
-		p.Groups = 5
+		p.Shards = 5
 	}
 }
 

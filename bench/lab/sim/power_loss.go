@@ -26,7 +26,7 @@ const (
 )
 
 const (
-	// coldStartAfter is for how long groups wait for missing hosts.
+	// coldStartAfter is for how long shards wait for missing hosts.
 	coldStartAfter = wire.Second
 	// busyFor is for how long clients work at full speed before a power cut. At other times they
 	// pause for up to a lull, which keeps a run cheap.
@@ -38,10 +38,10 @@ const (
 
 // powerLoss is a run in which hosts lose power, and their replicas what was not on disk. It has up
 // to three outages. In each, any of the hosts fail, at once or one after another. Afterwards all
-// groups must serve again without an operator. The [ledger] checks what they have lost.
+// shards must serve again without an operator. The [ledger] checks what they have lost.
 type powerLoss struct {
 	*simulation
-	// first has the epochs in which the groups began to serve.
+	// first has the epochs in which the shards began to serve.
 	first []wire.Epoch
 }
 
@@ -63,15 +63,15 @@ func runPowerLoss(seed int64, change func(*Plan), script func(*powerLoss)) (Repo
 	})
 }
 
-// drawPower gives a plan journals, and usually five hosts with five groups of three replicas.
+// drawPower gives a plan journals, and usually five hosts with five shards of three replicas.
 func (p *Plan) drawPower(seed int64) {
 	r := rand.New(rand.NewSource(seed ^ 0x706f776572))
-	p.Hosts, p.Groups, p.Replicas = 5, 5, 3
+	p.Hosts, p.Shards, p.Replicas = 5, 5, 3
 	switch r.Intn(8) {
 	case 0:
-		p.Groups, p.Replicas = 2+r.Intn(2), 5
+		p.Shards, p.Replicas = 2+r.Intn(2), 5
 	case 1:
-		p.Hosts, p.Groups = 3, 2+r.Intn(3)
+		p.Hosts, p.Shards = 3, 2+r.Intn(3)
 	}
 	p.Journal, p.AwaitSync = true, r.Intn(4) == 0
 	p.Early = p.Early || p.AwaitSync && r.Intn(4) > 0
@@ -82,7 +82,7 @@ func (p *Plan) drawPower(seed int64) {
 	p.Faults = 3600 * wire.Second // clients do not slow down by themselves
 }
 
-// begin starts the clients, and waits until all groups serve and have something on disk.
+// begin starts the clients, and waits until all shards serve and have something on disk.
 func (p *powerLoss) begin() error {
 	p.ledger, p.lull = newLedger(p.simulation), lull
 	p.startAccess()
@@ -100,8 +100,8 @@ func (p *powerLoss) begin() error {
 	if p.plan().Changes {
 		p.nemesis.joinSpares()
 	}
-	for g := range p.c.groups {
-		p.ledger.put(writer.newCaller(firstOfSteady+g), wire.GroupID(g))
+	for g := range p.c.shards {
+		p.ledger.put(writer.newCaller(firstOfSteady+g), wire.ShardID(g))
 	}
 	if !p.await(p.healing(), p.founded) {
 		return p.failed("the groups do not begin to serve: " + p.unrest())
@@ -112,7 +112,7 @@ func (p *powerLoss) begin() error {
 
 // founded reports whether all replicas have their state, and their first feature level on disk.
 func (p *powerLoss) founded() bool {
-	return !slices.ContainsFunc(slices.Concat(p.c.groups...), func(s *hosted) bool {
+	return !slices.ContainsFunc(slices.Concat(p.c.shards...), func(s *hosted) bool {
 		log := &s.journal.disk
 		return s.engine == nil || s.lost || s.engine.Participant().Level() < p.plan().allowed(p.plan().firstLevel()) ||
 			!log.begun || log.replaced || log.chosen <= log.view.Epoch().Base()
@@ -157,16 +157,16 @@ func (p *powerLoss) relax() { p.lull = lull }
 
 // some reports whether a replica has a status.
 func (p *powerLoss) some(status paxos.Status) bool {
-	return slices.ContainsFunc(running(p.c.groups...), func(s *hosted) bool { return s.seen.Status == status })
+	return slices.ContainsFunc(running(p.c.shards...), func(s *hosted) bool { return s.seen.Status == status })
 }
 
-// serves reports whether each group has a leader that serves, and a majority with its state.
+// serves reports whether each shard has a leader that serves, and a majority with its state.
 func (p *powerLoss) serves() bool {
-	for g := range p.c.groups {
-		if p.c.removed(wire.GroupID(g)) {
+	for g := range p.c.shards {
+		if p.c.removed(wire.ShardID(g)) {
 			continue
 		}
-		if p.majority(wire.GroupID(g), func(s *hosted) bool { return s.lost || s.engine == nil }) || !p.groupServes(wire.GroupID(g)) {
+		if p.majority(wire.ShardID(g), func(s *hosted) bool { return s.lost || s.engine == nil }) || !p.shardServes(wire.ShardID(g)) {
 			return false
 		}
 	}
@@ -186,27 +186,27 @@ func (p *powerLoss) end() error {
 	if !p.await(p.healing(), p.quiet) {
 		return p.failed("no rest: " + p.unrest())
 	}
-	return inOrder(p.judgeProgress, p.ledger.settle, p.c.contradictions, p.judge, p.judgeGroups)
+	return inOrder(p.judgeProgress, p.ledger.settle, p.c.contradictions, p.judge, p.judgeShards)
 }
 
-// judgeGroups checks that no group has had to repair a transaction, and counts the cold starts.
-func (p *powerLoss) judgeGroups() error {
+// judgeShards checks that no shard has had to repair a transaction, and counts the cold starts.
+func (p *powerLoss) judgeShards() error {
 	cold := 0
-	for g, group := range p.c.groups {
-		if len(group) == 0 {
+	for g, shard := range p.c.shards {
+		if len(shard) == 0 {
 			continue
 		}
-		if st := group[0].engine.Participant().Stats(); st.RolledBack+st.Split > 0 {
+		if st := shard[0].engine.Participant().Stats(); st.RolledBack+st.Split > 0 {
 			return fmt.Errorf("group %d has rolled back %d writes, and counts %d split transactions", g, st.RolledBack, st.Split)
 		}
 		if g < len(p.first) && p.c.epochs[g] > p.first[g] {
 			cold++
-			for _, s := range group {
+			for _, s := range shard {
 				p.c.situations[coldMerged] += int(s.engine.State().Merged)
 			}
 		}
 	}
-	if p.c.situations[coldStart] += cold; cold < len(p.c.groups) {
+	if p.c.situations[coldStart] += cold; cold < len(p.c.shards) {
 		p.c.situations[powerPartial] += cold
 	}
 	return nil

@@ -248,20 +248,20 @@ func (r *record) noteLayout(l *slots.Layout) {
 	}
 }
 
-// owners returns the groups to which the client may have gone for some slots.
-func (r *record) owners(of slots.Set) (groups []wire.GroupID) {
+// owners returns the shards to which the client may have gone for some slots.
+func (r *record) owners(of slots.Set) (shards []wire.ShardID) {
 	for _, l := range r.layouts {
 		some, _ := l.Owners(of) // the client waits while a slot has none
-		groups = append(groups, some...)
+		shards = append(shards, some...)
 	}
-	slices.Sort(groups)
-	return slices.Compact(groups)
+	slices.Sort(shards)
+	return slices.Compact(shards)
 }
 
-func (r *record) ownersOf(key string) []wire.GroupID { return r.owners(slots.OfKey([]byte(key))) }
+func (r *record) ownersOf(key string) []wire.ShardID { return r.owners(slots.OfKey([]byte(key))) }
 
-// groups returns the groups in which the run may have read or written.
-func (a *attempt) groups() (all []wire.GroupID) {
+// shards returns the shards in which the run may have read or written.
+func (a *attempt) shards() (all []wire.ShardID) {
 	keys := slices.Clone(a.written)
 	for _, u := range a.uses {
 		keys = append(keys, u.Keys...)
@@ -280,12 +280,12 @@ func (a *attempt) scanned() bool {
 	return slices.ContainsFunc(a.uses, func(u workloads.Use) bool { return u.Kind == workloads.UseScan })
 }
 
-// groupsIn returns the groups to which a transaction of the history may have gone for a key.
-func (s *simulation) groupsIn(index int, key string) []wire.GroupID {
+// shardsIn returns the shards to which a transaction of the history may have gone for a key.
+func (s *simulation) shardsIn(index int, key string) []wire.ShardID {
 	if a := s.attempts[index]; a != nil {
 		return a.of.ownersOf(key)
 	}
-	return []wire.GroupID{s.c.groupOf([]byte(key))} // an expiry
+	return []wire.ShardID{s.c.shardOf([]byte(key))} // an expiry
 }
 
 // checkConflict fails the run if a transaction has failed for one that was merged with it.
@@ -319,7 +319,7 @@ func (r *record) countCommit() {
 		count[readOnlyValidated]++
 	case len(r.uses) > 1:
 		count[readOnlyInSteps]++
-	case len(r.groups()) == 1:
+	case len(r.shards()) == 1:
 	case r.scanned():
 		count[scanOneRound]++
 	default:

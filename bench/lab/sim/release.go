@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// Feature levels. Every group begins with a log below [feature.Oldest], and its first leader raises
+// Feature levels. Every shard begins with a log below [feature.Oldest], and its first leader raises
 // it. Some runs then stay at the level of the last release until all replicas have restarted.
 
 const (

@@ -31,7 +31,7 @@ const (
 
 // countKernels reads the counters of the kernel programs at the end of a run.
 func (c *cluster) countKernels() {
-	for _, s := range running(c.groups...) {
+	for _, s := range running(c.shards...) {
 		if s.offload != nil {
 			s.countKernel()
 		}
@@ -67,7 +67,7 @@ func (s *simulation) goOn() error {
 	if k.Offloads == replica.NoOffloads {
 		return nil
 	}
-	before, target := offloadWorkOf(s.c.groups), s.report.Committed+resumeOperations
+	before, target := offloadWorkOf(s.c.shards), s.report.Committed+resumeOperations
 	s.stopping = false
 	for _, c := range s.workers {
 		c.next()
@@ -77,7 +77,7 @@ func (s *simulation) goOn() error {
 	if !s.w.run(s.w.now.Add(s.healing()), s.quiet) || !worked {
 		return s.failed("the cluster does not serve after all faults are repaired: " + s.unrest())
 	}
-	did := offloadWorkOf(s.c.groups)
+	did := offloadWorkOf(s.c.shards)
 	did.minus(before)
 	if k.Words != 0 || s.c.mixedKeys() {
 		return nil // its state word may be exhausted, or the leader may have another key
@@ -91,8 +91,8 @@ type offloadWork struct{ stored, other, counted, broadcast, unicast float64 }
 // entries counts the entries that followers have accepted.
 func (w *offloadWork) entries() float64 { return w.stored + w.other }
 
-func offloadWorkOf(groups [][]*hosted) (w offloadWork) {
-	for _, s := range slices.Concat(groups...) {
+func offloadWorkOf(shards [][]*hosted) (w offloadWork) {
+	for _, s := range slices.Concat(shards...) {
 		f := s.replica.Offload()
 		w.stored += float64(f.Offloaded)
 		w.other += float64(f.Claimed + f.Plain)

@@ -13,7 +13,7 @@ import (
 // their disks have the proposal but not the write. With an even seed, it has several shards.
 func runRevival(seed int64) error {
 	_, err := runPowerLoss(seed, func(p *Plan) {
-		p.Hosts, p.Groups, p.Replicas, p.Crowd = 3, 2, 3, 0
+		p.Hosts, p.Shards, p.Replicas, p.Crowd = 3, 2, 3, 0
 		p.Early, p.AwaitSync, p.Large, p.Kernel = true, false, false, KernelPlan{}
 	}, func(p *powerLoss) {
 		p.work(busyFor)
@@ -25,7 +25,7 @@ func runRevival(seed int64) error {
 		insert := func(name string) {
 			writes := []txn.Write{{Key: []byte(name), Op: txn.OpIfAbsent, Value: []byte("loser")}}
 			for i := 0; seed%2 == 0 && len(writes) == 1; i++ {
-				if other := fmt.Append(nil, "o", i); p.c.groupOf(other) != p.c.groupOf(writes[0].Key) {
+				if other := fmt.Append(nil, "o", i); p.c.shardOf(other) != p.c.shardOf(writes[0].Key) {
 					writes = append(writes, txn.Write{Key: other})
 				}
 			}
@@ -42,14 +42,14 @@ func runRevival(seed int64) error {
 		put("{j}session")
 		insert("{j}first")
 		p.wait(2 * lossWindow)
-		group := p.c.groups[p.c.groupOf([]byte("j"))]
-		for _, s := range group {
+		shard := p.c.shards[p.c.shardOf([]byte("j"))]
+		for _, s := range shard {
 			s.journal.hangs = true
 		}
 		put("j")
 		insert("j")
 		p.wait(lossWindow / 2)
-		for _, s := range group {
+		for _, s := range shard {
 			s.journal.write(1 + slices.IndexFunc(s.journal.waiting, func(w written) bool { return len(w.Proposals) > 0 }))
 			p.cutPower(s.host)
 			s.journal.hangs = false

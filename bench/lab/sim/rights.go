@@ -44,8 +44,8 @@ const callRead, callScan, callWatch, callCommit, callSetUser = "read", "scan", "
 // need is a right that a call needs at a shard. The key of a range or a watch is the longest prefix
 // of all its keys.
 type need struct {
-	// groups are those that may have answered. None means any.
-	groups []wire.GroupID
+	// shards are those that may have answered. None means any.
+	shards []wire.ShardID
 	key    string
 	write  bool
 	// value is what the call has returned there.
@@ -76,15 +76,15 @@ func (r *record) callOf(u workloads.Use) call {
 	}
 	if k.kind != callRead {
 		owners := r.owners(slots.All())
-		k.needs = []need{{groups: owners, key: u.Prefix}}
+		k.needs = []need{{shards: owners, key: u.Prefix}}
 		if k.kind == callScan && len(r.layouts) == 1 { // each of them has answered
 			for _, g := range owners {
-				k.needs = append(k.needs, need{groups: []wire.GroupID{g}, key: u.Prefix})
+				k.needs = append(k.needs, need{shards: []wire.ShardID{g}, key: u.Prefix})
 			}
 		}
 	}
 	for i, key := range u.Keys {
-		n := need{groups: r.ownersOf(key), key: key}
+		n := need{shards: r.ownersOf(key), key: key}
 		if k.kind != callRead {
 			n.key = u.Prefix
 		}
@@ -119,7 +119,7 @@ func (r *record) checkRights(result workloads.Result) {
 		k.needs = append(k.needs, read.needs...)
 	}
 	for _, key := range r.written {
-		k.needs = append(k.needs, need{groups: r.ownersOf(key), key: key, write: true})
+		k.needs = append(k.needs, need{shards: r.ownersOf(key), key: key, write: true})
 	}
 	if r.sealed || k.kind == "" {
 		k.kind = callCommit
@@ -143,14 +143,14 @@ func (r *record) blame(k call, err error) {
 	}
 }
 
-// possible returns the records of a credential that some groups can have had since a time.
-func (a *admin) possible(id wire.CredentialID, groups []wire.GroupID, since wire.Time) []rights.Record {
+// possible returns the records of a credential that some shards can have had since a time.
+func (a *admin) possible(id wire.CredentialID, shards []wire.ShardID, since wire.Time) []rights.Record {
 	all := a.versions[id]
-	if len(groups) == 0 {
+	if len(shards) == 0 {
 		return all
 	}
 	oldest := len(all)
-	for _, g := range groups {
+	for _, g := range shards {
 		first := a.tableAt(g, since).Get(id)
 		if first == nil {
 			return all
@@ -169,7 +169,7 @@ func (a *admin) explainSuccess(id wire.CredentialID, k call, start wire.Time) er
 		if !k.current {
 			since = max(start.Add(-settleWait), a.born[tokenOf(n.value)])
 		}
-		versions := a.possible(id, n.groups, since)
+		versions := a.possible(id, n.shards, since)
 		if !slices.ContainsFunc(versions, n.in) {
 			return fmt.Errorf("has succeeded, and no record since version %d gives %+v", versions[0].Version, n)
 		}
@@ -190,11 +190,11 @@ func (a *admin) explainDenial(id wire.CredentialID, k call, start wire.Time, den
 	}
 	forbidden, across := 0, false
 	for _, n := range k.needs {
-		across = across || !slices.Equal(n.groups, k.needs[0].groups)
+		across = across || !slices.Equal(n.shards, k.needs[0].shards)
 		if denial.Shard >= 0 && a.s.plan().Moves { // a read of the past also asks former owners
-			n.groups = append(slices.Clip(n.groups), wire.GroupID(denial.Shard))
+			n.shards = append(slices.Clip(n.shards), wire.ShardID(denial.Shard))
 		}
-		if slices.ContainsFunc(a.possible(id, n.groups, start), n.notIn) {
+		if slices.ContainsFunc(a.possible(id, n.shards, start), n.notIn) {
 			forbidden++
 		}
 	}
@@ -210,7 +210,7 @@ func (a *admin) explainDenial(id wire.CredentialID, k call, start wire.Time, den
 
 // judge checks that no shard has a marked key, and that all have the operator's records.
 func (a *admin) judge() error {
-	for _, r := range running(a.s.c.groups...) {
+	for _, r := range running(a.s.c.shards...) {
 		state := r.engine.Participant()
 		for key := range state.Store().Ascend([]byte(marked), nil, mvcc.Newest) {
 			return fmt.Errorf("%v has the key %q, which no user may write", r, key)

@@ -83,7 +83,7 @@ type simulation struct {
 	steady    bool // most of the load is that of steady writers, see lasting.go
 	// lull is added to the longest pause of a client between two transactions.
 	lull wire.Duration
-	// torn says that a group continued from an old copy, and so lost a part of some transactions.
+	// torn says that a shard continued from an old copy, and so lost a part of some transactions.
 	torn bool
 	// undecidable says that the history has too many writes of unknown outcome for check.Registers,
 	// whose search doubles with each. The other checkers need no search.
@@ -282,9 +282,9 @@ func (s *simulation) unrest() string {
 	if what, rest := s.c.atRest(); !rest {
 		return what
 	}
-	for _, group := range s.c.liveGroups() {
-		hash := group[0].engine.Hash()
-		for _, seat := range group {
+	for _, shard := range s.c.liveShards() {
+		hash := shard[0].engine.Hash()
+		for _, seat := range shard {
 			if n := len(seat.engine.Participant().Prepared()); n > 0 {
 				return fmt.Sprintf("%v has %d prepared transactions", seat, n)
 			}

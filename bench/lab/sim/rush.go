@@ -84,7 +84,7 @@ func (s *simulation) judgeShops() error {
 	}
 	keys, state := s.plan().keys(), map[string]string{}
 	for _, key := range append(keys.Shop(0), keys.Shop(1)...) {
-		replica := running(s.c.groups[s.c.groupOf([]byte(key))])[0]
+		replica := running(s.c.shards[s.c.shardOf([]byte(key))])[0]
 		state[key] = string(replica.engine.Participant().Value([]byte(key)).Value)
 	}
 	return keys.CheckShops(state)

@@ -57,9 +57,9 @@ func scanAcrossMoves(s *simulation) {
 }
 
 var (
-	recalling = focus{mode: Mode{Moves: true}, groups: 2, workloads: "sets", faults: "clock jump", plan: moveQuickly}
-	wandering = focus{groups: 3, workloads: "wander", faults: "clock jump"}
-	paging    = focus{groups: 1, workloads: "wander sets", faults: "clock jump", adapt: fill}
-	moving    = focus{mode: Mode{Moves: true}, groups: 2, workloads: "wander", faults: "clock jump", plan: moveQuickly, adapt: scanAcrossMoves}
-	locking   = focus{groups: 2, workloads: "locks", adapt: cutOffOwners}
+	recalling = focus{mode: Mode{Moves: true}, shards: 2, workloads: "sets", faults: "clock jump", plan: moveQuickly}
+	wandering = focus{shards: 3, workloads: "wander", faults: "clock jump"}
+	paging    = focus{shards: 1, workloads: "wander sets", faults: "clock jump", adapt: fill}
+	moving    = focus{mode: Mode{Moves: true}, shards: 2, workloads: "wander", faults: "clock jump", plan: moveQuickly, adapt: scanAcrossMoves}
+	locking   = focus{shards: 2, workloads: "locks", adapt: cutOffOwners}
 )

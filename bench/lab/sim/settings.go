@@ -128,7 +128,7 @@ func (s *Settings) undrawTiming() {
 
 // limit takes back what would make a mode too slow, or leave it without its subject.
 func (m Mode) limit(s Settings, seed int64) Settings {
-	if m.Power || (m.Loss || m.Lasting) && s.Replicas == 1 { // they need overlapping groups, or followers
+	if m.Power || (m.Loss || m.Lasting) && s.Replicas == 1 { // they need overlapping shards, or followers
 		s.Replicas = 0
 	}
 	if m.Power && s.Election > slowColdStart && seed%5 != 0 { // too slow for more seeds
@@ -147,7 +147,7 @@ func (m Mode) limit(s Settings, seed int64) Settings {
 	return s
 }
 
-// mostReplicas bounds those of all groups, for the processor time.
+// mostReplicas bounds those of all shards, for the processor time.
 const mostReplicas = 18
 
 // drawSettings puts the settings of a seed into its plan, if it has any.
@@ -161,7 +161,7 @@ func (p *Plan) drawSettings(seed int64, m Mode) {
 	if s.Replicas != 0 {
 		p.Hosts, p.Replicas = p.Hosts-p.Replicas+s.Replicas, s.Replicas
 	}
-	p.Groups = min(p.Groups, mostReplicas/p.Replicas)
+	p.Shards = min(p.Shards, mostReplicas/p.Replicas)
 	room := p.datagramBytes() - wire.HeaderSize
 	if s.BatchBytes != 0 || s.DatagramBytes != 0 {
 		p.Batch = cmp.Or(s.BatchBytes, room)

@@ -12,7 +12,7 @@ import (
 
 const (
 	// The shards before faultyShard are healthy.
-	faultyShard wire.GroupID = 2
+	faultyShard wire.ShardID = 2
 	// leadTime lets clients open their sessions, and learn which keys are hot.
 	leadTime = wire.Second
 	// pauseBound is for how long a key may be unusable, if all round trips are short.
@@ -47,7 +47,7 @@ type shardOutage struct {
 func newShardOutage(seed int64, fault shardFault) *shardOutage {
 	s := newPlanned(seed, false, Cut{}, func(p *Plan) {
 		p.drawSettings(seed, Mode{Lasting: true})
-		p.Hosts, p.Replicas, p.Groups, p.Clients = 3, 3, 3, 0
+		p.Hosts, p.Replicas, p.Shards, p.Clients = 3, 3, 3, 0
 		p.Window, p.Batch, p.Keep, p.Retention, p.Garbage = 64, 1336, 0, 30*wire.Second, 4<<20
 		p.Journal, p.Large, p.OlderLevel = p.Journal || fault.needsJournal, false, false
 		p.Kernel = KernelPlan{}
@@ -105,14 +105,14 @@ func (o *shardOutage) at(t wire.Time, do func()) { o.w.after(t.Sub(o.w.now), do)
 // newClient starts a program on a host of its own.
 func (o *shardOutage) newClient() *caller { return o.newProgram(sellerHost + 1 + len(o.programs)) }
 
-func (o *shardOutage) key(g wire.GroupID, name string, i int) string {
+func (o *shardOutage) key(g wire.ShardID, name string, i int) string {
 	return fmt.Sprint(o.tags[g], name, i)
 }
 
 // hashTags returns a hash tag of each shard.
 func (c *cluster) hashTags() (tags []string) {
-	for i := 0; len(tags) < c.plan.Groups; i++ {
-		if tag := fmt.Sprintf("{%d}", i); int(c.groupOf([]byte(tag))) == len(tags) {
+	for i := 0; len(tags) < c.plan.Shards; i++ {
+		if tag := fmt.Sprintf("{%d}", i); int(c.shardOf([]byte(tag))) == len(tags) {
 			tags = append(tags, tag)
 		}
 	}

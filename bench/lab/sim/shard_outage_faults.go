@@ -20,10 +20,10 @@ func (f shardFault) situation() string { return "outage of a shard " + f.name }
 
 // The seeds take these in turn.
 var shardFaults = []shardFault{
-	{name: "that is down", needsJournal: true, inject: func(o *shardOutage) { o.kill(o.c.groups[faultyShard]) }},
+	{name: "that is down", needsJournal: true, inject: func(o *shardOutage) { o.kill(o.c.shards[faultyShard]) }},
 	{name: "without a quorum", needsJournal: true, inject: func(o *shardOutage) {
 		leader := o.leaderOf(faultyShard)
-		o.kill(slices.DeleteFunc(slices.Clone(o.c.groups[faultyShard]), func(s *hosted) bool { return s == leader }))
+		o.kill(slices.DeleteFunc(slices.Clone(o.c.shards[faultyShard]), func(s *hosted) bool { return s == leader }))
 	}},
 	{name: "that is cut off", inject: func(o *shardOutage) {
 		o.spoil(func(from, to *port) bool { return o.isFaulty(from) || o.isFaulty(to) }, badLink{loss: 1})
@@ -41,7 +41,7 @@ var shardFaults = []shardFault{
 		o.spoil(func(from, to *port) bool { return o.isFaulty(from) != o.isFaulty(to) }, badLink{delay: o.slowTrip / 2})
 	}},
 	{name: "whose disks hang", needsJournal: true, answers: true, inject: func(o *shardOutage) {
-		for _, s := range o.c.groups[faultyShard] {
+		for _, s := range o.c.shards[faultyShard] {
 			s.journal.hangs = true
 		}
 		o.awaitFirstWrite(o.leaderOf(faultyShard), o.leaderOf(faultyShard).engine.State().Last)
@@ -57,7 +57,7 @@ func (o *shardOutage) awaitFirstWrite(leader *hosted, last wire.Op) {
 }
 
 func (o *shardOutage) isFaulty(p *port) bool {
-	return slices.ContainsFunc(o.c.groups[faultyShard], func(s *hosted) bool { return s.port == p })
+	return slices.ContainsFunc(o.c.shards[faultyShard], func(s *hosted) bool { return s.port == p })
 }
 
 // drawOthers draws from whom the faulty shard is cut off: from clients, or from other shards, too.
@@ -86,7 +86,7 @@ func (o *shardOutage) kill(replicas []*hosted) {
 
 // restart starts the replicas that were killed.
 func (o *shardOutage) restart() {
-	for _, s := range o.c.groups[faultyShard] {
+	for _, s := range o.c.shards[faultyShard] {
 		if s.engine == nil {
 			s.boot()
 		}

@@ -15,7 +15,7 @@ type paymentForm struct {
 	name string
 	call func(context.Context, *client.Client, *payment) error
 	// fees has the shards to whose hot keys it adds 1.
-	fees []wire.GroupID
+	fees []wire.ShardID
 	// readOnly forms move no money. A single one uses only the faulty shard.
 	readOnly, single bool
 	// takesNoTurn means that it never queues at a healthy shard.
@@ -31,16 +31,16 @@ var paymentForms = []paymentForm{
 	{name: "conditions", takesNoTurn: true, call: update(func(ctx context.Context, tx *client.Txn, p *payment) error {
 		return cmp.Or(tx.AddWithin(ctx, p.account, 1, 0, math.MaxInt64), tx.PutIfAbsent(ctx, p.payee, txn.Number(1)))
 	})},
-	{name: "addition to a hot key", takesNoTurn: true, fees: []wire.GroupID{0}, call: update(addAll)},
-	{name: "addition to a hot key of the faulty shard", takesNoTurn: true, fees: []wire.GroupID{faultyShard}, call: update(addAll)},
-	{name: "additions to two hot keys", fees: []wire.GroupID{0, 1}, call: update(addAll)},
-	{name: "additions to hot keys here and there", fees: []wire.GroupID{0, faultyShard}, call: update(addAll)},
-	{name: "reads with a hot key", fees: []wire.GroupID{0}, call: update(rewriteAll)},
-	{name: "read of a hot key, then other reads", fees: []wire.GroupID{0}, call: update(rewriteEach)},
-	{name: "read of a hot key, and additions", fees: []wire.GroupID{0}, call: update(rewriteFee)},
-	{name: "pipelined reads", fees: []wire.GroupID{0}, call: update(rewriteAll, client.Pipelined())},
-	{name: "pipelined read, and additions", fees: []wire.GroupID{0}, call: update(rewriteFee, client.Pipelined())},
-	{name: "pipelined at the faulty shard", fees: []wire.GroupID{faultyShard}, call: update(rewriteFee, client.Pipelined())},
+	{name: "addition to a hot key", takesNoTurn: true, fees: []wire.ShardID{0}, call: update(addAll)},
+	{name: "addition to a hot key of the faulty shard", takesNoTurn: true, fees: []wire.ShardID{faultyShard}, call: update(addAll)},
+	{name: "additions to two hot keys", fees: []wire.ShardID{0, 1}, call: update(addAll)},
+	{name: "additions to hot keys here and there", fees: []wire.ShardID{0, faultyShard}, call: update(addAll)},
+	{name: "reads with a hot key", fees: []wire.ShardID{0}, call: update(rewriteAll)},
+	{name: "read of a hot key, then other reads", fees: []wire.ShardID{0}, call: update(rewriteEach)},
+	{name: "read of a hot key, and additions", fees: []wire.ShardID{0}, call: update(rewriteFee)},
+	{name: "pipelined reads", fees: []wire.ShardID{0}, call: update(rewriteAll, client.Pipelined())},
+	{name: "pipelined read, and additions", fees: []wire.ShardID{0}, call: update(rewriteFee, client.Pipelined())},
+	{name: "pipelined at the faulty shard", fees: []wire.ShardID{faultyShard}, call: update(rewriteFee, client.Pipelined())},
 	{name: "hot key that is only read", call: update(func(ctx context.Context, tx *client.Txn, p *payment) error {
 		return cmp.Or(errorOf(tx.GetAll(ctx, p.hot)), addAll(ctx, tx, p))
 	})},

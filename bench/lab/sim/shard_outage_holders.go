@@ -105,7 +105,7 @@ func (h *holders) overhear(from *process, f *wire.Frame) {
 
 // of returns a transaction that has locked a key, or nil.
 func (h *holders) of(key string) (txn.ID, *sentPayments) {
-	leader := h.o.leaderOf(h.o.c.groupOf([]byte(key)))
+	leader := h.o.leaderOf(h.o.c.shardOf([]byte(key)))
 	if leader == nil {
 		return txn.ID{}, nil
 	}

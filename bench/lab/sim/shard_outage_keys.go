@@ -42,7 +42,7 @@ type hotKey struct {
 	excused bool
 }
 
-func (o *shardOutage) hotKey(g wire.GroupID) string { return o.key(g, "fee", 0) }
+func (o *shardOutage) hotKey(g wire.ShardID) string { return o.key(g, "fee", 0) }
 
 // start begins the additions to the hot keys.
 func (k *healthyKeys) start(o *shardOutage) {

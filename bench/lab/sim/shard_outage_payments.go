@@ -56,7 +56,7 @@ func (c payer) pay(timeout wire.Duration) {
 	o, n := c.o, len(c.o.payments)
 	p := &payment{
 		form: &c.forms[o.w.rand.Intn(len(c.forms))], process: c.process, began: o.w.now, timeout: timeout,
-		account: o.key(wire.GroupID(c.id%2), "account", n), payee: o.key(faultyShard, "payee", n), hot: o.hotKey(0),
+		account: o.key(wire.ShardID(c.id%2), "account", n), payee: o.key(faultyShard, "payee", n), hot: o.hotKey(0),
 	}
 	if !p.form.takesNoTurn {
 		if o.slowTrip > 0 && o.queueing >= maxQueueing {
@@ -147,7 +147,7 @@ func (o *shardOutage) judgeBooks() error {
 
 // number returns the number at a key, in a cluster at rest.
 func (o *shardOutage) number(key string) int64 {
-	s := o.c.groups[o.c.groupOf([]byte(key))][0]
+	s := o.c.shards[o.c.shardOf([]byte(key))][0]
 	n, _ := txn.ParseNumber(s.engine.Participant().Value([]byte(key)).Value)
 	return n
 }

@@ -55,7 +55,7 @@ func TestSwarmSizes(t *testing.T) {
 	met := map[string]int{}
 	for seed := range int64(200) {
 		p := newCutSimulation(seed, true, Cut{}).plan()
-		for name, n := range map[string]int{"replicas": p.Replicas, "groups": p.Groups, "clients": p.Clients, "registers": p.Registers, "accounts": p.Accounts} {
+		for name, n := range map[string]int{"replicas": p.Replicas, "groups": p.Shards, "clients": p.Clients, "registers": p.Registers, "accounts": p.Accounts} {
 			met[fmt.Sprint(name, " ", n)]++
 		}
 		if cut := newCutSimulation(seed, true, Cut{Clients: 2}).plan(); cut.Clients != 2 || cut.Replicas != p.Replicas {

@@ -43,7 +43,7 @@ type memory struct {
 	proof  proof         // of the commit that was reported last
 	times  []txn.Timestamp
 	seen   map[txn.Timestamp][]check.Value
-	// void says that a group has lost its state, and with it parts of transactions.
+	// void says that a shard has lost its state, and with it parts of transactions.
 	void bool
 }
 
@@ -116,7 +116,7 @@ func (h *historian) drawSnapshot() *client.Snapshot {
 	m, w := &h.s.memory, h.s.w
 	layout := link.Client(h.DB).Layout()
 	var moved txn.Timestamp
-	for g := range wire.GroupID(layout.Shards()) {
+	for g := range wire.ShardID(layout.Shards()) {
 		moved = max(moved, txn.Timestamp(layout.Fact(g).Changed))
 	}
 	switch {

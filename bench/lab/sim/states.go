@@ -19,14 +19,14 @@ type reached struct {
 // compareStates checks that replicas that have applied the same op have the same state.
 func (c *cluster) compareStates(s *hosted, op wire.Op) {
 	now := reached{s.engine.Hash(), s.engine.State().LastNormal}
-	first, ok := c.hashes[s.group][op]
+	first, ok := c.hashes[s.shard][op]
 	switch {
 	case !ok:
-		c.hashes[s.group][op] = now
+		c.hashes[s.shard][op] = now
 	case first.hash == now.hash:
 	case s.carriesRival(op, first.view):
 		c.situations[rivalCopy]++
-		c.hashes[s.group][op] = reached{hash: now.hash} // all other copies must agree with this one
+		c.hashes[s.shard][op] = reached{hash: now.hash} // all other copies must agree with this one
 	default:
 		c.w.fail("%v: the state after op %d differs from another replica's", s, op)
 	}
@@ -37,7 +37,7 @@ func (c *cluster) compareStates(s *hosted, op wire.Op) {
 //
 // With asynchronous journals, a power cut can take a whole view: the leader of view v has an entry
 // on its disk alone, the others choose another one for that op in a later view, and all lose power
-// before that view is on their disks. The group then begins a new generation with the log of v, and
+// before that view is on their disks. The shard then begins a new generation with the log of v, and
 // applies its end, which was never chosen. That is the rule of a cold start: up to f disks may be
 // missing, so an entry that only one shows may have been on f+1, and then it must survive. The
 // later view's entry is lost within the loss window; the [ledger] checks that nothing more is. The
@@ -56,7 +56,7 @@ func (s *hosted) carriesRival(op wire.Op, view wire.View) bool {
 	}
 	carries := op.Generation() < promise.Formation.Epoch.Generation() && op.Generation() == source.View.Epoch().Generation()
 	return carries && op > s.journal.disk.chosen && view > source.View &&
-		slices.ContainsFunc(s.c.groups[s.group], func(other *hosted) bool {
+		slices.ContainsFunc(s.c.shards[s.shard], func(other *hosted) bool {
 			log := &other.journal.disk
 			return log.begun && log.view <= source.View && other.entered > source.View
 		})

@@ -9,23 +9,23 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// loseView cuts off the leader of group 0, which still appends entries. The others choose their own
+// loseView cuts off the leader of shard 0, which still appends entries. The others choose their own
 // in the next view, and all lose power before that view is on a disk. before runs at that moment.
 func loseView(seed int64, before func(*powerLoss)) (situations map[string]int, err error) {
 	_, err = runPowerLoss(seed, func(p *Plan) {
-		p.Hosts, p.Groups, p.Replicas, p.Clients, p.AwaitSync, p.Large, p.Window = 3, 2, 3, 12, false, false, 64
+		p.Hosts, p.Shards, p.Replicas, p.Clients, p.AwaitSync, p.Large, p.Window = 3, 2, 3, 12, false, false, 64
 	}, func(p *powerLoss) {
 		situations = p.c.situations
 		p.work(busyFor)
 		p.await(healing, p.serves)
-		group, view := p.c.groups[0], p.c.views[0]
-		leader := group[int(view%3)]
+		shard, view := p.c.shards[0], p.c.views[0]
+		leader := shard[int(view%3)]
 		p.c.net.isolate(map[int]bool{leader.host.id: true}, len(p.c.hosts), true, true)
 		p.lull = 0
 		p.w.run(p.w.now.Add(wire.Second), func() bool {
-			return slices.ContainsFunc(group, func(s *hosted) bool { return s != leader && s.seen.Status == paxos.Changing })
+			return slices.ContainsFunc(shard, func(s *hosted) bool { return s != leader && s.seen.Status == paxos.Changing })
 		})
-		for _, s := range group {
+		for _, s := range shard {
 			s.journal.hangs = s != leader
 		}
 		p.work(lossWindow)
@@ -33,14 +33,14 @@ func loseView(seed int64, before func(*powerLoss)) (situations map[string]int, e
 		for _, h := range p.c.hosts {
 			p.cutPower(h)
 		}
-		for _, s := range group {
+		for _, s := range shard {
 			s.journal.hangs = false
 		}
 	})
 	return situations, err
 }
 
-// A group may begin again with entries that a lost view had replaced. The same difference is a
+// A shard may begin again with entries that a lost view had replaced. The same difference is a
 // failure if no lost view explains it.
 func TestCopyMayDifferFromLostViewOnly(t *testing.T) {
 	seed := int64(1)
@@ -60,11 +60,11 @@ func TestCopyMayDifferFromLostViewOnly(t *testing.T) {
 	for name, change := range map[string]func(*powerLoss){
 		"the other state is of the same view": func(p *powerLoss) {
 			for op, state := range p.c.hashes[0] {
-				p.c.hashes[0][op] = reached{state.hash, min(state.view, p.c.groups[0][0].journal.disk.view)}
+				p.c.hashes[0][op] = reached{state.hash, min(state.view, p.c.shards[0][0].journal.disk.view)}
 			}
 		},
 		"no replica has lost a view": func(p *powerLoss) {
-			for _, s := range p.c.groups[0] {
+			for _, s := range p.c.shards[0] {
 				s.entered = 0
 			}
 		},
@@ -75,10 +75,10 @@ func TestCopyMayDifferFromLostViewOnly(t *testing.T) {
 	}
 }
 
-// Replicas of a running group must have the same state, whatever the views.
+// Replicas of a running shard must have the same state, whatever the views.
 func TestDivergingStateIsNoticed(t *testing.T) {
 	_, err := runPowerLoss(1, func(*Plan) {}, func(p *powerLoss) {
-		s := p.c.groups[0][0]
+		s := p.c.shards[0][0]
 		now := s.engine.State()
 		s.entered = now.LastNormal + 1
 		p.c.hashes[0][now.Applied] = reached{s.engine.Hash() + 1, s.entered}

@@ -34,11 +34,11 @@ func exhaustStateWord() error {
 		case !rested:
 			return fmt.Errorf("seed %d: after %d operations the cluster does not go on: %s", seed, s.report.Operations(), s.unrest())
 		}
-		for _, group := range s.c.groups {
-			f, beyond := offloadWorkOf(s.c.groups), wire.Op(s.plan().Kernel.Words)+group[0].engine.State().Epoch.Base()
-			if s.c.situations[kernelExhausted] == 0 || f.stored == 0 || group[0].engine.State().Last <= beyond {
-				return fmt.Errorf("seed %d: %v ended at op %d of %d, %d fences near the end", seed, group[0],
-					group[0].engine.State().Last, beyond, s.c.situations[kernelExhausted])
+		for _, shard := range s.c.shards {
+			f, beyond := offloadWorkOf(s.c.shards), wire.Op(s.plan().Kernel.Words)+shard[0].engine.State().Epoch.Base()
+			if s.c.situations[kernelExhausted] == 0 || f.stored == 0 || shard[0].engine.State().Last <= beyond {
+				return fmt.Errorf("seed %d: %v ended at op %d of %d, %d fences near the end", seed, shard[0],
+					shard[0].engine.State().Last, beyond, s.c.situations[kernelExhausted])
 			}
 		}
 		if err := s.judge(); err != nil {

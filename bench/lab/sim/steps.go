@@ -17,16 +17,16 @@ import (
 
 const stepLogged = "step of the wall clocks in a log"
 
-// steps is what a run knows about the steps of one group.
+// steps is what a run knows about the steps of one shard.
 type steps struct {
 	// list has the shift from each op on, in the order of the ops.
 	list []step
 	// read is the last op of each generation whose entry was looked at. A replica can enter a
-	// generation that the group never begins.
+	// generation that the shard never begins.
 	read map[wire.Generation]wire.Op
 	// undated bounds the commit times from which a time to live may not have counted.
 	undated txn.Timestamp
-	// mixed says that the steps are those of several groups, see stepsOfKey.
+	// mixed says that the steps are those of several shards, see stepsOfKey.
 	mixed bool
 }
 
@@ -51,7 +51,7 @@ func (s *steps) shiftAt(op wire.Op) (shift txn.Timestamp) {
 	return shift
 }
 
-// shifts returns all shifts that the group has had.
+// shifts returns all shifts that the shard has had.
 func (s *steps) shifts() []txn.Timestamp {
 	all := []txn.Timestamp{0}
 	for _, x := range s.list {
@@ -60,19 +60,19 @@ func (s *steps) shifts() []txn.Timestamp {
 	return all
 }
 
-func (c *cluster) stepsOf(g wire.GroupID) *steps {
+func (c *cluster) stepsOf(g wire.ShardID) *steps {
 	if c.expiries.steps[g] == nil {
 		c.expiries.steps[g] = &steps{read: map[wire.Generation]wire.Op{}}
 	}
 	return c.expiries.steps[g]
 }
 
-// stepsOfKey returns the steps of the groups that have owned a key. A time to live follows only
+// stepsOfKey returns the steps of the shards that have owned a key. A time to live follows only
 // those steps of each that fall into its stay there, so mixed steps explain any expiry.
 func (c *cluster) stepsOfKey(key string) (all steps) {
 	owners := 0
 	for g, o := range c.moves.shards {
-		if s := c.stepsOf(wire.GroupID(g)); o.ever.HasKey([]byte(key)) {
+		if s := c.stepsOf(wire.ShardID(g)); o.ever.HasKey([]byte(key)) {
 			owners, all.list, all.undated = owners+1, append(all.list, s.list...), max(all.undated, s.undated)
 		}
 	}
@@ -83,14 +83,14 @@ func (c *cluster) stepsOfKey(key string) (all steps) {
 // readSteps records the steps in the entries that a replica has applied first, and those that its
 // state has made.
 func (c *cluster) readSteps(h *hosted) {
-	s, state := c.stepsOf(h.group), h.engine.Participant()
+	s, state := c.stepsOf(h.shard), h.engine.Participant()
 	read := max(s.read[state.Generation()], state.Generation().Base())
 	if state.Applied() <= read {
 		return
 	}
 	record := func(op wire.Op, shift txn.Timestamp) {
 		if shift != s.shiftAt(op) {
-			// A vote from before the step can get its commit time from a group that has stepped
+			// A vote from before the step can get its commit time from a shard that has stepped
 			// already. So the bound is above the clocks before the step, and above those after it.
 			steady, ahead := state.Steady()
 			s.list, s.undated = append(s.list, step{op, shift}), max(s.undated, max(state.Clock(), steady+ahead)+participant.MaxAhead)
@@ -109,7 +109,7 @@ func (c *cluster) readSteps(h *hosted) {
 }
 
 // expiryAt returns the time of day at which a version was to expire after an op.
-func (c *cluster) expiryAt(g wire.GroupID, v *mvcc.Version, op wire.Op) txn.Timestamp {
+func (c *cluster) expiryAt(g wire.ShardID, v *mvcc.Version, op wire.Op) txn.Timestamp {
 	if v.Steady == 0 {
 		return v.Expires
 	}
@@ -117,7 +117,7 @@ func (c *cluster) expiryAt(g wire.GroupID, v *mvcc.Version, op wire.Op) txn.Time
 }
 
 // hadExpiry reports whether a version had an expiry at some time.
-func (c *cluster) hadExpiry(g wire.GroupID, v *mvcc.Version, expires txn.Timestamp) bool {
+func (c *cluster) hadExpiry(g wire.ShardID, v *mvcc.Version, expires txn.Timestamp) bool {
 	return v.Expires == expires || v.Steady != 0 && slices.Contains(c.stepsOf(g).shifts(), expires-v.Steady)
 }
 

@@ -28,7 +28,7 @@ func (p *Plan) drawSizes(seed int64) {
 	r := rand.New(rand.NewSource(seed ^ 0x73697a65))
 	p.Replicas = []int{3, 3, 3, 5, 5, 7}[r.Intn(6)]
 	p.Hosts = p.Replicas + []int{0, 0, 1, 3}[r.Intn(4)]
-	p.Groups = []int{1, 2, 3, 4, 6}[r.Intn(5)]
+	p.Shards = []int{1, 2, 3, 4, 6}[r.Intn(5)]
 	p.Clients = 2 + r.Intn(9)
 	p.Registers = []int{2, 8, 32}[r.Intn(3)]
 	p.Lists = []int{2, 4, 8}[r.Intn(3)]

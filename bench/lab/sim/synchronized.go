@@ -87,7 +87,7 @@ func datesProposals(c *cluster) bool {
 	if !equalClocks.holds(c) || !c.plan.AwaitSync && c.plan.Kernel.Offloads&replica.OffloadAck != 0 {
 		return false
 	}
-	return !slices.ContainsFunc(slices.Concat(c.groups...), func(s *hosted) bool {
+	return !slices.ContainsFunc(slices.Concat(c.shards...), func(s *hosted) bool {
 		return s != nil && s.engine != nil && s.engine.Participant().Level() < feature.Gate
 	})
 }

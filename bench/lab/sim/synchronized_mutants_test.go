@@ -11,7 +11,7 @@ func TestMutantsOfGoodClocks(t *testing.T) {
 }
 
 var (
-	expiringOnTime    = focus{groups: 1, workloads: "expiry", plan: func(p *Plan) { p.clocks = equalClocks }}
-	committingInOrder = focus{groups: 3, workloads: "registers", faults: "clock jump", plan: func(p *Plan) { p.clocks, p.Early = closeClocks, true }}
-	mergingInOrder    = focus{groups: 3, workloads: "registers", faults: "mute", plan: func(p *Plan) { p.clocks, p.Early = equalClocks, true }}
+	expiringOnTime    = focus{shards: 1, workloads: "expiry", plan: func(p *Plan) { p.clocks = equalClocks }}
+	committingInOrder = focus{shards: 3, workloads: "registers", faults: "clock jump", plan: func(p *Plan) { p.clocks, p.Early = closeClocks, true }}
+	mergingInOrder    = focus{shards: 3, workloads: "registers", faults: "mute", plan: func(p *Plan) { p.clocks, p.Early = equalClocks, true }}
 )

@@ -65,7 +65,7 @@ func (t *tap) inspect(from *port, to wire.Addr, data []byte) {
 				c.w.fail("%v uses the salt %x and the counter %d a second time, for a %v", from.addr, e.Salt, e.Counter, f.Kind)
 			}
 			t.nonces[n] = sum
-			if c.situations[encryptedFrame]++; f.Kind.FromReplica() && !f.Kind.AcrossGroups() && c.hosts[from.host].seats[f.Group].lost {
+			if c.situations[encryptedFrame]++; f.Kind.FromReplica() && !f.Kind.AcrossShards() && c.hosts[from.host].seats[f.Shard].lost {
 				c.situations[encryptedAgain]++
 			}
 		case encrypted, len(f.Body) == 0:

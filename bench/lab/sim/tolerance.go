@@ -8,7 +8,7 @@ import (
 )
 
 // How many nodes may lose their state while members change. Each configuration tolerates f of its
-// own members, so the limit holds for each that a group has, or may get from a plan.
+// own members, so the limit holds for each that a shard has, or may get from a plan.
 
 // forgetting is for how long a leader may take a node for ready after its last answer.
 const forgetting = wire.Second
@@ -21,23 +21,23 @@ type quorum struct {
 
 func quorumOf(names []string) quorum { return quorum{names, wire.MaxFailures(len(names))} }
 
-// members returns the latest members of a group.
-func (c *cluster) members(g wire.GroupID) []string {
+// members returns the latest members of a shard.
+func (c *cluster) members(g wire.ShardID) []string {
 	if c.changes == nil {
 		return c.topology.Groups[g].Members
 	}
-	return c.changes.groups[g].latest().names
+	return c.changes.shards[g].latest().names
 }
 
-// configurations returns the published members of a group, and those that a log has named since.
-func (c *cluster) configurations(g wire.GroupID) (all [][]string) {
+// configurations returns the published members of a shard, and those that a log has named since.
+func (c *cluster) configurations(g wire.ShardID) (all [][]string) {
 	if c.changes == nil {
 		return [][]string{c.members(g)}
 	}
-	if int(g) >= len(c.groups) {
+	if int(g) >= len(c.shards) {
 		return nil
 	}
-	l, published := &c.changes.groups[g], c.changes.facts.Shard(g)
+	l, published := &c.changes.shards[g], c.changes.facts.Shard(g)
 	for _, k := range l.entered {
 		if k.epoch >= published.Epoch {
 			all = append(all, k.names)
@@ -51,8 +51,8 @@ func (c *cluster) configurations(g wire.GroupID) (all [][]string) {
 	return all
 }
 
-// majority reports whether more than f of some members of a group are in a state.
-func (c *cluster) majority(g wire.GroupID, members []string, is func(*hosted) bool) bool {
+// majority reports whether more than f of some members of a shard are in a state.
+func (c *cluster) majority(g wire.ShardID, members []string, is func(*hosted) bool) bool {
 	n := 0
 	for _, name := range members {
 		if slices.ContainsFunc(c.hosts, func(h *host) bool { return h.name == name && is(h.seats[g]) }) {
@@ -62,7 +62,7 @@ func (c *cluster) majority(g wire.GroupID, members []string, is func(*hosted) bo
 	return n > wire.MaxFailures(len(members))
 }
 
-// onTheWay returns the quorums that a group has while it goes to the wanted members. If that takes
+// onTheWay returns the quorums that a shard has while it goes to the wanted members. If that takes
 // several steps, they depend on who is down, so one quorum stands for all of them.
 func onTheWay(members, wanted []string) []quorum {
 	gone := slices.DeleteFunc(slices.Clone(members), func(name string) bool { return slices.Contains(wanted, name) })
@@ -77,10 +77,10 @@ func onTheWay(members, wanted []string) []quorum {
 	return []quorum{q}
 }
 
-// quorums returns those that a group has, or may get from some plans.
-func (ch *changes) quorums(g wire.GroupID, plans []directory.Plan) (all []quorum) {
+// quorums returns those that a shard has, or may get from some plans.
+func (ch *changes) quorums(g wire.ShardID, plans []directory.Plan) (all []quorum) {
 	for _, p := range plans {
-		if int(g) >= len(ch.groups) && int(g) < len(p.Members) {
+		if int(g) >= len(ch.shards) && int(g) < len(p.Members) {
 			all = append(all, quorumOf(p.Members[g]))
 		}
 	}
@@ -95,17 +95,17 @@ func (ch *changes) quorums(g wire.GroupID, plans []directory.Plan) (all []quorum
 	return all
 }
 
-// possibleGroups lists the groups that exist, and those that a plan may add.
-func (ch *changes) possibleGroups() []wire.GroupID {
-	all := ch.c.groupIDs()
-	for g := len(ch.groups); g < ch.c.plan.mostGroups(); g++ {
-		all = append(all, wire.GroupID(g))
+// possibleShards lists the shards that exist, and those that a plan may add.
+func (ch *changes) possibleShards() []wire.ShardID {
+	all := ch.c.shardIDs()
+	for g := len(ch.shards); g < ch.c.plan.mostShards(); g++ {
+		all = append(all, wire.ShardID(g))
 	}
 	return all
 }
 
-// lacks reports whether a group cannot count on a node.
-func (ch *changes) lacks(g wire.GroupID, name string) bool {
+// lacks reports whether a shard cannot count on a node.
+func (ch *changes) lacks(g wire.ShardID, name string) bool {
 	c := ch.c
 	i := slices.IndexFunc(c.hosts, func(h *host) bool { return h.name == name })
 	if i < 0 || c.twinned(name) || c.hosts[i].dead || c.hosts[i].down && !c.plan.Journal {
@@ -113,7 +113,7 @@ func (ch *changes) lacks(g wire.GroupID, name string) bool {
 	}
 	h := c.hosts[i]
 	named := slices.ContainsFunc(c.configurations(g), func(members []string) bool { return slices.Contains(members, name) })
-	if int(g) < len(ch.groups) && ch.unnamed(h.seats[g]) {
+	if int(g) < len(ch.shards) && ch.unnamed(h.seats[g]) {
 		return true
 	}
 	return h.seats[g].lost && (named || h.down || c.w.now.Sub(h.killedAt) < forgetting)
@@ -122,7 +122,7 @@ func (ch *changes) lacks(g wire.GroupID, name string) bool {
 // unnamed reports whether a change names an earlier disk of a replica's node. The replica then has
 // to recover once more, in the next configuration, also if the earlier disk had entered that.
 func (ch *changes) unnamed(s *hosted) bool {
-	l := &ch.groups[s.group]
+	l := &ch.shards[s.shard]
 	promise, _, _ := s.disk.Load()
 	return slices.ContainsFunc(append(slices.Clip(l.proposed), l.latest()), func(k *configuration) bool {
 		i := slices.Index(k.names, s.host.name)
@@ -132,7 +132,7 @@ func (ch *changes) unnamed(s *hosted) bool {
 }
 
 // exceeds reports whether too many nodes of a quorum lack their state, with some more.
-func (ch *changes) exceeds(g wire.GroupID, q quorum, more []string) bool {
+func (ch *changes) exceeds(g wire.ShardID, q quorum, more []string) bool {
 	n := 0
 	for _, name := range q.names {
 		if slices.Contains(more, name) || ch.lacks(g, name) {
@@ -144,7 +144,7 @@ func (ch *changes) exceeds(g wire.GroupID, q quorum, more []string) bool {
 
 // tolerates reports whether some hosts may lose the state of the replicas that loses selects.
 func (ch *changes) tolerates(victims []*host, loses func(*hosted) bool) bool {
-	for _, g := range ch.possibleGroups() {
+	for _, g := range ch.possibleShards() {
 		var names []string
 		for _, h := range victims {
 			if loses(h.seats[g]) {
@@ -160,9 +160,9 @@ func (ch *changes) tolerates(victims []*host, loses func(*hosted) bool) bool {
 	return true
 }
 
-// allows reports whether all groups would tolerate their present failures under another plan.
+// allows reports whether all shards would tolerate their present failures under another plan.
 func (ch *changes) allows(p directory.Plan) bool {
-	return !slices.ContainsFunc(ch.possibleGroups(), func(g wire.GroupID) bool {
+	return !slices.ContainsFunc(ch.possibleShards(), func(g wire.ShardID) bool {
 		return slices.ContainsFunc(ch.quorums(g, []directory.Plan{p}), func(q quorum) bool { return ch.exceeds(g, q, nil) })
 	})
 }

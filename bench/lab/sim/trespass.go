@@ -66,9 +66,9 @@ func (c *caller) promoteItself(ctx context.Context) {
 	own.Admin = true
 	own.Version += 1000
 	users := link.Client(c.DB)
-	groups, err := users.ConfirmServing(ctx)
+	shards, err := users.ConfirmServing(ctx)
 	if err == nil {
-		err = cmp.Or(users.Encrypts(), users.Set(ctx, groups[c.Rand.IntN(len(groups))], []rights.Encoded{own.Encoded()}))
+		err = cmp.Or(users.Encrypts(), users.Set(ctx, shards[c.Rand.IntN(len(shards))], []rights.Encoded{own.Encoded()}))
 	}
 	if c.Expect(err) && errors.Is(err, client.ErrDenied) {
 		c.s.c.situations[callSetUser+deniedCall]++
@@ -114,8 +114,8 @@ func (x *stranger) impersonate(m *wire.Frame) {
 		cells, _ := keys.Cells(t.ID, &t.Work)
 		body = (&wire.Proposal{ProposalID: keys.Head(t.ID, command), Cells: cells, Command: command}).Append(nil)
 	}
-	x.send(m.Group, m.Kind, body)
-	x.send(m.Group, wire.KindResolve, twopc.ResolveBody.Append(nil, &twopc.Resolve{ID: t.ID, Credential: x.ticket.credential}))
+	x.send(m.Shard, m.Kind, body)
+	x.send(m.Shard, wire.KindResolve, twopc.ResolveBody.Append(nil, &twopc.Resolve{ID: t.ID, Credential: x.ticket.credential}))
 }
 
 // checkReply fails the run if the stranger, which has no transactions, learns of a commit.

@@ -94,7 +94,7 @@ func (s *simulation) startAccess() {
 	a := &s.c.access.admin
 	*a = admin{
 		driver: s.newDriver(adminHost, true), secrets: map[wire.CredentialID][]byte{},
-		confirmed: make([][]confirmation, s.plan().mostGroups()), born: map[string]wire.Time{},
+		confirmed: make([][]confirmation, s.plan().mostShards()), born: map[string]wire.Time{},
 		versions: map[wire.CredentialID][]rights.Record{}, newest: map[int]wire.CredentialID{}, current: map[int]wire.CredentialID{},
 	}
 	a.later()
@@ -122,8 +122,8 @@ func (a *admin) later() {
 // command makes a change and sends it. After the faults it gives all users their full rights.
 func (a *admin) command() {
 	s, c := a.s, a.s.c
-	ready := len(a.newest) > 0 || !slices.ContainsFunc(c.liveGroups(), func(group []*hosted) bool {
-		return !slices.ContainsFunc(running(group), func(r *hosted) bool { return r.engine.Participant().Level() >= feature.Oldest })
+	ready := len(a.newest) > 0 || !slices.ContainsFunc(c.liveShards(), func(shard []*hosted) bool {
+		return !slices.ContainsFunc(running(shard), func(r *hosted) bool { return r.engine.Participant().Level() >= feature.Oldest })
 	})
 	switch {
 	case s.healed:
@@ -132,7 +132,7 @@ func (a *admin) command() {
 				a.set(r, func(r *rights.Record) { r.Rights = fullRights() })
 			}
 		}
-		if a.finished = !slices.ContainsFunc(c.groupIDs(), func(g wire.GroupID) bool { return len(a.lacking(g)) > 0 }); a.finished {
+		if a.finished = !slices.ContainsFunc(c.shardIDs(), func(g wire.ShardID) bool { return len(a.lacking(g)) > 0 }); a.finished {
 			return
 		}
 	case !ready:
@@ -143,7 +143,7 @@ func (a *admin) command() {
 	default:
 		a.change()
 	}
-	a.send(c.groupIDs())
+	a.send(c.shardIDs())
 }
 
 // add gives a user a new credential.
@@ -192,7 +192,7 @@ func (a *admin) change() {
 }
 
 // lacking returns the records that a shard has not confirmed.
-func (a *admin) lacking(g wire.GroupID) (records []rights.Encoded) {
+func (a *admin) lacking(g wire.ShardID) (records []rights.Encoded) {
 	has := a.tableAt(g, a.s.w.now)
 	for r := range a.wanted.All() {
 		if has.Lacks(r) {
@@ -203,18 +203,18 @@ func (a *admin) lacking(g wire.GroupID) (records []rights.Encoded) {
 }
 
 // send writes to some shards what they lack. If one does not answer, the next command tries again.
-func (a *admin) send(groups []wire.GroupID) {
-	if len(groups) == 0 {
+func (a *admin) send(shards []wire.ShardID) {
+	if len(shards) == 0 {
 		a.later()
 		return
 	}
-	c, g := a.s.c, groups[0]
+	c, g := a.s.c, shards[0]
 	records, generation := a.lacking(g), c.epochs[g].Generation()
 	if len(records) == 0 || a.layout.replicas(g) == 0 {
-		a.send(groups[1:])
+		a.send(shards[1:])
 		return
 	}
-	if slices.ContainsFunc(running(c.groups[g]), func(r *hosted) bool { return r.seen.Status == paxos.Changing }) {
+	if slices.ContainsFunc(running(c.shards[g]), func(r *hosted) bool { return r.seen.Status == paxos.Changing }) {
 		c.situations[userElecting]++
 	}
 	if c.changes != nil && c.changes.phase(g) != unchanging {
@@ -236,13 +236,13 @@ func (a *admin) send(groups []wire.GroupID) {
 				c.w.fail("%v does not store users: %v, %v", g, done.Result, done.Cause)
 			}
 		}
-		a.send(groups[1:])
+		a.send(shards[1:])
 	}), g, records)
 }
 
 // inherit records that a shard has taken slots. It must have the records that their source had
 // confirmed when it released them, so the operator does not send these.
-func (a *admin) inherit(target, source wire.GroupID, released wire.Time) {
+func (a *admin) inherit(target, source wire.ShardID, released wire.Time) {
 	c := a.s.c
 	has := a.tableAt(target, c.w.now)
 	if all := has.Union(a.tableAt(source, released)); all.Digest() != has.Digest() {
@@ -258,7 +258,7 @@ func (a *admin) staysDefault(user int) bool {
 
 // tableAt returns what a shard had confirmed at some time. An accepted loss takes confirmed
 // records, and a power cut must not.
-func (a *admin) tableAt(g wire.GroupID, at wire.Time) rights.Table {
+func (a *admin) tableAt(g wire.ShardID, at wire.Time) rights.Table {
 	for _, k := range slices.Backward(a.confirmed[g]) {
 		if k.at <= at && (a.s.ledger != nil || k.generation == a.s.c.epochs[g].Generation()) {
 			return k.table

@@ -12,7 +12,7 @@ import (
 func TestSlowAThousandClientsVanish(t *testing.T) {
 	const dead = 1000
 	seed := int64(9)
-	for ; newSimulation(seed).plan().Groups < 2; seed++ {
+	for ; newSimulation(seed).plan().Shards < 2; seed++ {
 	}
 	s := newCutSimulation(seed, false, Cut{Clients: 6, NoCrowd: true})
 	s.mortality, s.undecidable = 0.9, true
@@ -35,11 +35,11 @@ func TestSlowAThousandClientsVanish(t *testing.T) {
 	t.Logf("%d clients died; at most %+v, then %+v", died(), most, left)
 	// A client opens a session anew now and then, and each may have some transactions that are not
 	// forgotten yet.
-	perGroup := 8 * len(s.clients)
-	if most.sessions <= perGroup {
-		t.Errorf("the dead left only %d sessions, and the living may have %d", most.sessions, perGroup)
+	perShard := 8 * len(s.clients)
+	if most.sessions <= perShard {
+		t.Errorf("the dead left only %d sessions, and the living may have %d", most.sessions, perShard)
 	}
-	if left.sessions > perGroup || left.records > 40*perGroup {
+	if left.sessions > perShard || left.records > 40*perShard {
 		t.Errorf("%d sessions and %d records are left in one group, of %d clients", left.sessions, left.records, len(s.clients))
 	}
 	if err := s.judge(); err != nil {
@@ -47,12 +47,12 @@ func TestSlowAThousandClientsVanish(t *testing.T) {
 	}
 }
 
-// holding is the most that any group's leader holds.
+// holding is the most that any shard's leader holds.
 type holding struct{ sessions, records, prepared int }
 
 func (s *simulation) holding() (most holding) {
-	for _, group := range s.c.groups {
-		for _, seat := range group {
+	for _, shard := range s.c.shards {
+		for _, seat := range shard {
 			st := seat.engine.Participant().Stats()
 			most.sessions, most.records, most.prepared = max(most.sessions, st.Sessions), max(most.records, st.Records), max(most.prepared, st.Prepared)
 		}

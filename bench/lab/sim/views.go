@@ -20,7 +20,7 @@ const (
 
 // countNewLeader counts the situations of a new leader, in its first turn in which it serves.
 func (c *cluster) countNewLeader(s *hosted, now *replica.State) {
-	if now.LastNormal > c.views[s.group]+1 {
+	if now.LastNormal > c.views[s.shard]+1 {
 		c.situations[viewSkipped]++
 	}
 	if len(s.engine.Participant().Prepared()) > 0 && now.LastNormal > now.Epoch.First() {
@@ -32,7 +32,7 @@ func (c *cluster) countNewLeader(s *hosted, now *replica.State) {
 func (c *cluster) countViews(s *hosted, now *replica.State) {
 	was := &s.seen
 	switch {
-	case now.Role.Serving && c.views[s.group] > now.LastNormal:
+	case now.Role.Serving && c.views[s.shard] > now.LastNormal:
 		c.situations[viewDeposed]++
 	case was.Role.Serving && !now.Role.Leads && now.Status == paxos.Normal && now.Promised == was.LastNormal:
 		c.situations[viewSilent]++
@@ -47,9 +47,9 @@ func (c *cluster) countViews(s *hosted, now *replica.State) {
 	}
 }
 
-// recovering reports whether another replica of the group is recovering.
+// recovering reports whether another replica of the shard is recovering.
 func (c *cluster) recovering(s *hosted) bool {
-	return slices.ContainsFunc(running(c.groups[s.group]), func(other *hosted) bool {
+	return slices.ContainsFunc(running(c.shards[s.shard]), func(other *hosted) bool {
 		return other != s && other.seen.Status == paxos.Recovering
 	})
 }

@@ -116,9 +116,9 @@ func (w *watcher) partsOf(stamp client.Stamp) (at txn.Stamp, shards []watch.Shar
 		w.s.w.fail("the stamp %q: %v", stamp, err)
 	}
 	generations := strings.Split(list, ".")
-	for g := range max(len(generations), w.s.plan().Groups) {
+	for g := range max(len(generations), w.s.plan().Shards) {
 		if n, err := strconv.Atoi(generations[min(g, len(generations)-1)]); err == nil {
-			shards = append(shards, watch.Shard{Group: wire.GroupID(g), Generation: wire.Generation(n), Known: true})
+			shards = append(shards, watch.Shard{ID: wire.ShardID(g), Generation: wire.Generation(n), Known: true})
 		}
 	}
 	return at, shards
@@ -187,14 +187,14 @@ func (w *watcher) check(commit *client.Commit, stamp txn.Stamp, shards []watch.S
 // compare compares a change with the store of a replica that has the versions of its time.
 func (w *watcher) compare(c *txn.Change, of watch.Shard) {
 	at := c.Stamp.Time
-	for _, s := range running(w.s.c.groups[of.Group]) {
+	for _, s := range running(w.s.c.shards[of.ID]) {
 		state := s.engine.Participant()
 		if state.Dropped() || state.Generation() != of.Generation || state.Store().Horizon() >= at || state.Settled() < at || !ownedAt(state, c.Key, at) {
 			continue
 		}
 		v, _ := state.Store().AtTime(c.Key, at)
 		follows, precedes := w.amongAdditions(c, v.Value)
-		if v.Time != at || v.Deleted != c.Deleted || string(v.Value) != string(c.Value) && !precedes || !w.s.c.hadExpiry(of.Group, &v, c.Expires) {
+		if v.Time != at || v.Deleted != c.Deleted || string(v.Value) != string(c.Value) && !precedes || !w.s.c.hadExpiry(of.ID, &v, c.Expires) {
 			w.s.w.fail("%v: the watch shows %+v, and the store has %+v", s, c, v)
 		}
 		before, found := state.Store().AtTime(c.Key, at-1)
@@ -203,11 +203,11 @@ func (w *watcher) compare(c *txn.Change, of watch.Shard) {
 		}
 		if c.Expired {
 			w.s.c.situations[watchExpired]++
-			if before.Expires == 0 || w.s.c.expiryAt(of.Group, &before, v.At.Op) > at {
+			if before.Expires == 0 || w.s.c.expiryAt(of.ID, &before, v.At.Op) > at {
 				w.s.w.fail("%v: the watch shows %q as expired at %d, and the store has %+v", s, c.Key, at, before)
 			}
 		}
-		if w.s.c.situations[watchCompared]++; of.Group != wire.GroupID(w.s.c.topology.Map.Of(c.Key)) {
+		if w.s.c.situations[watchCompared]++; of.ID != wire.ShardID(w.s.c.topology.Map.Of(c.Key)) {
 			w.s.c.situations[watchMoved]++
 		}
 		return
@@ -281,8 +281,8 @@ func (w *watcher) lacks() string {
 		return "gets no snapshot"
 	}
 	stored := map[string]string{}
-	for _, group := range w.s.c.liveGroups() {
-		for key, v := range group[0].engine.Participant().Store().Ascend(nil, nil, mvcc.Newest) {
+	for _, shard := range w.s.c.liveShards() {
+		for key, v := range shard[0].engine.Participant().Store().Ascend(nil, nil, mvcc.Newest) {
 			stored[string(key)] = string(v.Value)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // Follow has begun.
 func followThenOverwrite(seed int64) error {
 	s := newPlanned(seed, false, Cut{}, func(p *Plan) {
-		p.Hosts, p.Replicas, p.Groups, p.Clients = 3, 3, 1, 1
+		p.Hosts, p.Replicas, p.Shards, p.Clients = 3, 3, 1, 1
 		p.Retention, p.Garbage = 30*wire.Second, 1
 	})
 	s.mortality = 0
@@ -27,7 +27,7 @@ func followThenOverwrite(seed int64) error {
 	if _, err := s.finish(nil); err != nil {
 		return err
 	}
-	if n := s.c.groups[0][0].engine.Participant().Store().Stats().Versions; n > 10 {
+	if n := s.c.shards[0][0].engine.Participant().Store().Stats().Versions; n > 10 {
 		return fmt.Errorf("one key has %d versions", n)
 	}
 	return nil

@@ -10,10 +10,10 @@ import (
 func TestSlowADistantLeaderFollowsItsClients(t *testing.T) {
 	for _, besideLeader := range []bool{true, false} {
 		s := newPlanned(1, false, Cut{}, func(p *Plan) {
-			p.Hosts, p.Replicas, p.Groups, p.Window = 3, 3, 1, 64
+			p.Hosts, p.Replicas, p.Shards, p.Window = 3, 3, 1, 64
 			p.Journal, p.AwaitSync, p.Large, p.OlderLevel = false, false, false, false
 		})
-		far := s.c.groups[0][0]
+		far := s.c.shards[0][0]
 		isFar := func(host int) bool { return host == far.host.id || besideLeader && host >= len(s.c.hosts) }
 		s.c.net.distance = func(from, to int) wire.Duration {
 			if isFar(from) == isFar(to) {

@@ -25,22 +25,22 @@ func (a *aim) awaitPlan(ctx context.Context, patience time.Duration) (waited tim
 	return waited
 }
 
-// leader returns the node that leads the group of a victim, or -1. With moves the plan cannot know
-// the groups, so it is one of those that exist: one that takes part in a move, if any does.
+// leader returns the node that leads the shard of a victim, or -1. With moves the plan cannot know
+// the shards, so it is one of those that exist: one that takes part in a move, if any does.
 func (n *nemesis) leader(ctx context.Context, v Victim) int {
 	all := look(ctx, n.lab)
-	var moving, groups []int
+	var moving, shards []int
 	for _, r := range replicasOf(all) {
-		if groups = append(groups, int(r.Shard)); r.Slots.Step != "" || r.Slots.Awaited > 0 {
+		if shards = append(shards, int(r.Shard)); r.Slots.Step != "" || r.Slots.Awaited > 0 {
 			moving = append(moving, int(r.Shard))
 		}
 	}
 	if len(moving) > 0 {
-		groups = moving
+		shards = moving
 		n.aim.hits.Add(1)
 	}
-	if !n.plan.Moves || len(groups) == 0 {
-		return leaderOf(all, v.Group)
+	if !n.plan.Moves || len(shards) == 0 {
+		return leaderOf(all, v.Shard)
 	}
-	return leaderOf(all, groups[(v.Group+v.Index)%len(groups)])
+	return leaderOf(all, shards[(v.Shard+v.Index)%len(shards)])
 }

@@ -93,5 +93,5 @@ func (p *Plan) step(number int) step {
 	r := rand.New(rand.NewPCG(p.Seed, uint64(sourceChanges+2*number+1)))
 	short := func() time.Duration { return time.Duration(r.Float64() * r.Float64() * float64(time.Second)) }
 	return step{kind: all[pass[turn%len(all)]], after: short(), lasts: short(), other: r.IntN(2) == 0, interrupt: r.IntN(4) == 0,
-		victim: Victim{Role: []Role{Leader, Any}[r.IntN(2)], Group: r.IntN(p.Shards), Index: r.IntN(1 << 16)}}
+		victim: Victim{Role: []Role{Leader, Any}[r.IntN(2)], Shard: r.IntN(p.Shards), Index: r.IntN(1 << 16)}}
 }

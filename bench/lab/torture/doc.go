@@ -27,7 +27,7 @@
 // key, fills a shard and empties it. Half of the restarts are then interrupted during the load.
 //
 // Most rounds have a client whose callers work in bursts, so that they share requests. Other
-// clients crash at each step of a commit. At most a minority of a group loses its state at a time.
+// clients crash at each step of a commit. At most a minority of a shard loses its state at a time.
 // A run also fails if a node ends unexpectedly or leaves kernel objects, or if a client gets an
 // unexpected error.
 package torture

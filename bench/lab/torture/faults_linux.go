@@ -20,7 +20,7 @@ func (n *nemesis) roll(ctx context.Context, s Fault) (bool, error) {
 	return n.oneByOne(ctx, Stop, s, n.all())
 }
 
-// killLeaders kills and restarts the leaders of all groups in turn.
+// killLeaders kills and restarts the leaders of all shards in turn.
 func (n *nemesis) killLeaders(ctx context.Context, s Fault) (bool, error) {
 	all := look(ctx, n.lab)
 	var leaders []int
@@ -268,7 +268,7 @@ func (n *nemesis) sides(bits int) (a, b []string) {
 // all returns the indexes of all nodes.
 func (n *nemesis) all() []int { return n.lab.Members() }
 
-// families groups the kinds of frames that packet faults select.
+// families shards the kinds of frames that packet faults select.
 var families = [][]wire.Kind{
 	{wire.KindAccept, wire.KindPiece},
 	{wire.KindAccepted},

@@ -239,7 +239,7 @@ func (s *observer) packets(t *testing.T) netns.Count {
 	return n
 }
 
-// otherLeaders is what is seen when all nodes that lead a group now are killed.
+// otherLeaders is what is seen when all nodes that lead a shard now are killed.
 func (s *observer) otherLeaders(t *testing.T) (all []string) {
 	nodes := look(t.Context(), s.lab)
 	for g := range s.plan.Shards {

@@ -227,7 +227,7 @@ func (f *figures) leaderLoss(ctx context.Context) error {
 // probe is the key that the measuring client writes.
 const probe = "probe"
 
-// leader waits until the group of the probe has a leader.
+// leader waits until the shard of the probe has a leader.
 func (f *figures) leader(ctx context.Context) (int, error) {
 	for until := time.Now().Add(settleTimeout); time.Now().Before(until) && ctx.Err() == nil; wait.Sleep(ctx, 20*time.Millisecond) {
 		if leader := leaderOf(look(ctx, f.lab), int(f.db.ShardOf(probe))); leader >= 0 {

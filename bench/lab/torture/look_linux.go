@@ -50,7 +50,7 @@ func highest[N int | uint64](all []*admin.NodeStatus, number func(*admin.Replica
 	return of
 }
 
-// viewsOf returns the sum of the views of all groups. It rises with each election.
+// viewsOf returns the sum of the views of all shards. It rises with each election.
 func viewsOf(all []*admin.NodeStatus) (sum uint64) {
 	for _, v := range highest(all, func(r *admin.ReplicaStatus) uint64 { return r.View }) {
 		sum += v
@@ -58,11 +58,11 @@ func viewsOf(all []*admin.NodeStatus) (sum uint64) {
 	return sum
 }
 
-// leaderOf returns the node that leads a group in the highest view, or -1.
-func leaderOf(all []*admin.NodeStatus, group int) int {
+// leaderOf returns the node that leads a shard in the highest view, or -1.
+func leaderOf(all []*admin.NodeStatus, shard int) int {
 	leader, view := -1, uint64(0)
 	for node, r := range replicasOf(all) {
-		if int(r.Shard) == group && r.Leads && (leader < 0 || r.View > view) {
+		if int(r.Shard) == shard && r.Leads && (leader < 0 || r.View > view) {
 			leader, view = node, r.View
 		}
 	}

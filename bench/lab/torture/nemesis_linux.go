@@ -82,7 +82,7 @@ func newNemesis(l *netns.Lab, p *Plan, c *clocks, say func(string, ...any)) (n *
 	return n, nil
 }
 
-// most returns how many nodes may have lost their state at the same time. More would make a group
+// most returns how many nodes may have lost their state at the same time. More would make a shard
 // lose data.
 func (n *nemesis) most() int {
 	if n.plan.Changes { // a shard can have three replicas at any time

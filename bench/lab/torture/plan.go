@@ -30,7 +30,7 @@ const (
 	Wipe Kind = "wipe"
 	// Roll is a rolling restart of all nodes.
 	Roll Kind = "roll"
-	// KillLeaders kills and restarts the leaders of all groups in turn.
+	// KillLeaders kills and restarts the leaders of all shards in turn.
 	KillLeaders Kind = "kill leaders"
 	// Pause stops a process with SIGSTOP. Its kernel programs keep running.
 	Pause Kind = "pause"
@@ -61,7 +61,7 @@ const (
 	// Clock shifts a node's wall clock, Drift makes its clocks run fast or slow.
 	Clock Kind = "clock"
 	Drift Kind = "drift"
-	// Full fills the disk of one node or of all, while a group elects a leader. No node may end.
+	// Full fills the disk of one node or of all, while a shard elects a leader. No node may end.
 	Full Kind = "full disk"
 	// Offload switches offloads of a node off and on.
 	Offload Kind = "offload"
@@ -93,8 +93,8 @@ const (
 // Victim selects the node that a fault affects.
 type Victim struct {
 	Role Role `json:"role"`
-	// Group is the group whose leader or follower is selected; Index selects one of several nodes.
-	Group int `json:"group"`
+	// Shard is the shard whose leader or follower is selected; Index selects one of several nodes.
+	Shard int `json:"group"`
 	Index int `json:"index"`
 }
 
@@ -110,7 +110,7 @@ type Fault struct {
 }
 
 func (s Fault) String() string {
-	return fmt.Sprintf("%6.2f s: %s for %v on the %s of shard %d", s.At.Seconds(), s.Kind, s.For.Round(time.Millisecond), s.Victim.Role, s.Victim.Group)
+	return fmt.Sprintf("%6.2f s: %s for %v on the %s of shard %d", s.At.Seconds(), s.Kind, s.For.Round(time.Millisecond), s.Victim.Role, s.Victim.Shard)
 }
 
 // Round is one round of a run: a load, and the faults that are injected meanwhile.
@@ -318,7 +318,7 @@ func (p *Plan) drawKinds(r *rand.Rand) []Kind {
 func (p *Plan) drawFault(r *rand.Rand, kinds []Kind, at time.Duration) Fault {
 	return Fault{
 		Kind: kinds[r.IntN(len(kinds))], At: at, For: shortest + time.Duration(r.Float64()*r.Float64()*float64(longest-shortest)),
-		Victim: Victim{Role: []Role{Leader, Leader, Follower, Any}[r.IntN(4)], Group: r.IntN(p.Shards), Index: r.IntN(p.hosts())},
+		Victim: Victim{Role: []Role{Leader, Leader, Follower, Any}[r.IntN(4)], Shard: r.IntN(p.Shards), Index: r.IntN(p.hosts())},
 		Degree: r.Float64(), Part: r.IntN(1 << 16),
 	}
 }

@@ -48,7 +48,7 @@ func TestPlansDrawEverything(t *testing.T) {
 			for _, s := range r.Faults {
 				kinds[s.Kind]++
 				roles[s.Victim.Role]++
-				if s.At > r.Length || s.For < shortest || s.For > longest || s.Victim.Group >= p.Shards || !slices.Contains(r.Kinds, s.Kind) {
+				if s.At > r.Length || s.For < shortest || s.For > longest || s.Victim.Shard >= p.Shards || !slices.Contains(r.Kinds, s.Kind) {
 					t.Fatalf("seed %d, round %d: %+v", seed, number, s)
 				}
 				if s.Kind == Offload && p.Way != KernelToggled {

@@ -31,7 +31,7 @@ type Report struct {
 	history.Tally
 	// ClientsKilled counts killed client processes.
 	ClientsKilled int `json:"clients_killed"`
-	// LeaderChanges is the sum of the views of all groups. FastShare is the share of the followers'
+	// LeaderChanges is the sum of the views of all shards. FastShare is the share of the followers'
 	// entries that kernel programs acknowledged.
 	LeaderChanges uint64  `json:"leader_changes"`
 	FastShare     float64 `json:"fast_share"`

@@ -23,8 +23,8 @@ func (p *Plan) patience(limit time.Duration) time.Duration {
 	return limit + limit/200*time.Duration(p.Ballast)
 }
 
-// rest waits until an idle cluster has converged: all replicas have recovered, each group has a
-// leader, no transaction is prepared or waits, and all replicas of a group have the same state at
+// rest waits until an idle cluster has converged: all replicas have recovered, each shard has a
+// leader, no transaction is prepared or waits, and all replicas of a shard have the same state at
 // the same op.
 func rest(ctx context.Context, l *netns.Lab, limit time.Duration) error {
 	why := "no status yet"

@@ -195,7 +195,7 @@ func Outdates(h *wire.Header, c *seal.Cipher) bool { return uint64(h.Op) == c.Ke
 
 // ModeOf returns the mode of the node that has sent an answer from its base port. Versions without
 // encryption leave the field zero, which is off. A Challenge repeats no nonce, so it may be old.
-func ModeOf(h *wire.Header) wire.Encryption { return wire.Encryption(min(h.Group, 255)) }
+func ModeOf(h *wire.Header) wire.Encryption { return wire.Encryption(min(h.Shard, 255)) }
 
 // SetMode is the node's counterpart of [ModeOf].
-func SetMode(h *wire.Header, mode wire.Encryption) { h.Group = wire.GroupID(mode) }
+func SetMode(h *wire.Header, mode wire.Encryption) { h.Shard = wire.ShardID(mode) }

@@ -44,7 +44,7 @@ type admission struct {
 }
 
 type laneID struct {
-	shard wire.GroupID
+	shard wire.ShardID
 	traits
 }
 
@@ -126,7 +126,7 @@ func (a *admission) outage(now wire.Time, k *Call) (coordinator.Cause, bool) {
 }
 
 // claimAt returns a claim of a call that has not started.
-func (k *Call) claimAt(g wire.GroupID) *claim { return &k.claims[slices.Index(k.shards, g)] }
+func (k *Call) claimAt(g wire.ShardID) *claim { return &k.claims[slices.Index(k.shards, g)] }
 
 // isOpen reports whether the first call of a lane may go.
 func (a *admission) isOpen(now wire.Time, l *lane) bool {

@@ -22,8 +22,8 @@ func newTestAdmission() *admission {
 var admissionScenarios = map[string]func() string{
 	"turn-without-end": func() string {
 		a := newTestAdmission()
-		for g := range wire.GroupID(4) {
-			a.add(0, &Call{demand: demand{traits{size: huge}, []wire.GroupID{g}, turnCost}})
+		for g := range wire.ShardID(4) {
+			a.add(0, &Call{demand: demand{traits{size: huge}, []wire.ShardID{g}, turnCost}})
 		}
 		for want := 3; want >= 0; want-- {
 			if more := a.endTurn(); a.waiting != want || more != (want > 0) {
@@ -39,7 +39,7 @@ var admissionScenarios = map[string]func() string{
 		l := c.admission.lane(laneID{})
 		for range 2 * startCalls { // each ends at once, because it is for another layout
 			k := &Call{Layout: new(slots.Layout), completed: make(chan struct{}, 1)}
-			k.shards = []wire.GroupID{0}
+			k.shards = []wire.ShardID{0}
 			k.claims = []claim{{lane: l}}
 			c.admission.wait(k, l)
 		}
@@ -53,7 +53,7 @@ var admissionScenarios = map[string]func() string{
 	},
 	"reads-pass-commits": func() string {
 		a := newTestAdmission()
-		waits := func(t traits) bool { return a.add(0, &Call{demand: demand{t, []wire.GroupID{0}, 1}}) != nil }
+		waits := func(t traits) bool { return a.add(0, &Call{demand: demand{t, []wire.ShardID{0}, 1}}) != nil }
 		for range WindowCalls + 1 {
 			waits(traits{class: coordinator.ClassWrite, purpose: continues})
 		}
@@ -87,7 +87,7 @@ func TestEveryCallIsAdmitted(t *testing.T) {
 		for i := 0; step < 500 && i < 10; i++ {
 			k := &Call{demand: demand{traits: traits{class: coordinator.ClassWrite, size: size(r.IntN(5))}, cost: 1 + r.IntN(300)}}
 			for range 1 + r.IntN(3) {
-				k.addShard(wire.GroupID(r.IntN(4)))
+				k.addShard(wire.ShardID(r.IntN(4)))
 			}
 			if full := a.add(now, k); full == nil {
 				start(now, k)

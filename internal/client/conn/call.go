@@ -46,7 +46,7 @@ type Call struct {
 	Round   []watch.Request    // of Watch
 	Users   *UsersCall         // of Users
 	Gate    *GateCall          // of Gate
-	Groups  []wire.GroupID     // of Moment
+	Shards  []wire.ShardID     // of Moment
 	ID      txn.ID             // of Outcome
 	// InTurn means that the caller of a Turn has one already, so others may wait for it.
 	InTurn bool
@@ -102,7 +102,7 @@ type ReadOptions struct {
 
 // UsersCall is a request for a page of user records, or with records to store.
 type UsersCall struct {
-	Group wire.GroupID
+	Shard wire.ShardID
 	Page  rights.UsersRequest
 	Reply rights.UsersReply
 	Set   []rights.Encoded
@@ -110,7 +110,7 @@ type UsersCall struct {
 
 // GateCall has the arguments and results of [coordinator.SetGate].
 type GateCall struct {
-	Group         wire.GroupID
+	Shard         wire.ShardID
 	Restore       uint64
 	Closed        bool
 	Wanted, After gate.Gate

@@ -70,7 +70,7 @@ type Conn struct {
 	// mutexes.
 	mu        sync.Mutex
 	coord     *share.Coordinator
-	addrs     [][]wire.Addr // by group and replica
+	addrs     [][]wire.Addr // by shard and replica
 	base      *baseport.Client
 	cipher    *seal.Cipher // for replicas; nil while the client works in clear
 	token     uint64
@@ -126,7 +126,7 @@ func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() 
 		Client:     txn.ClientID(max(e.Random(), 1)), // 0 is not a valid ID
 		Credential: d.Base.Login().Ticket().Credential,
 		Map:        known.Layout().Founding(),
-		Replicas:   func(g wire.GroupID) int { return known.Topology.Replicas(topology.ID(g)) },
+		Replicas:   func(g wire.ShardID) int { return known.Topology.Replicas(topology.ID(g)) },
 		Epoch:      known.Epoch,
 		Proof:      d.Base.Proof(),
 		Rand:       rand.New(rand.NewPCG(e.Random(), e.Random())),

@@ -21,13 +21,13 @@ const (
 	// A commit is wide if it has more reads and writes than narrowKeys, at more than narrowShards.
 	narrowKeys, narrowShards = 4, 2
 	// noShard stands for the owner of a key that is on its way between two shards.
-	noShard wire.GroupID = math.MaxUint32
+	noShard wire.ShardID = math.MaxUint32
 )
 
 // demand is what a call needs, and so decides its lanes.
 type demand struct {
 	traits
-	shards []wire.GroupID // in ascending order
+	shards []wire.ShardID // in ascending order
 	cost   int            // in units, at each of them
 }
 
@@ -111,7 +111,7 @@ func (k *Call) findPurpose(ctx context.Context) purpose {
 
 // findShards sets the shards of a call, and returns the size of its keys and values.
 func (k *Call) findShards(l *slots.Layout) (bytes int) {
-	k.shards = append(k.shards[:0], k.Groups...)
+	k.shards = append(k.shards[:0], k.Shards...)
 	for _, key := range k.Keys {
 		bytes += k.addKey(l, key)
 	}
@@ -123,26 +123,26 @@ func (k *Call) findShards(l *slots.Layout) (bytes int) {
 		bytes += k.addKey(l, w.Key) + len(w.Value) + len(w.Old)
 	}
 	for i := range k.Scanned {
-		k.addShard(k.Scanned[i].Group)
+		k.addShard(k.Scanned[i].Shard)
 		for _, r := range k.Scanned[i].Work.Ranges {
 			bytes += entryBytes + len(r.Start) + len(r.End)
 		}
 	}
 	for i := range k.Pages {
-		k.addShard(k.Pages[i].Group)
+		k.addShard(k.Pages[i].Shard)
 	}
 	for i := range k.Round {
-		k.addShard(k.Round[i].Group)
+		k.addShard(k.Round[i].ID)
 	}
 	switch k.kind {
 	case Turn:
 		for i := range k.Turn.Parts {
-			k.addShard(k.Turn.Parts[i].Group)
+			k.addShard(k.Turn.Parts[i].Shard)
 		}
 	case Users:
-		k.addShard(k.Users.Group)
+		k.addShard(k.Users.Shard)
 	case Gate:
-		k.addShard(k.Gate.Group)
+		k.addShard(k.Gate.Shard)
 	}
 	return bytes
 }
@@ -156,7 +156,7 @@ func (d *demand) addKey(l *slots.Layout, key []byte) (bytes int) {
 	return entryBytes + len(key)
 }
 
-func (d *demand) addShard(g wire.GroupID) {
+func (d *demand) addShard(g wire.ShardID) {
 	if i, found := slices.BinarySearch(d.shards, g); !found {
 		d.shards = slices.Insert(d.shards, i, g)
 	}

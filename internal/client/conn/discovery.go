@@ -54,7 +54,7 @@ type Discovery struct {
 	// are known when the topology is. Connections read them, too.
 	founded atomic.Pointer[wire.Keys]
 	ports   basePorts     // of the nodes
-	addrs   [][]wire.Addr // by group and replica
+	addrs   [][]wire.Addr // by shard and replica
 	sized   bool          // the size of datagrams was chosen for these addresses
 	// mode is that of the node that has answered.
 	mode wire.Encryption

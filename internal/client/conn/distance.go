@@ -50,22 +50,22 @@ func (d *distance) answer(now wire.Time) {
 	d.answers++
 }
 
-// memberDistances has the distances of the members of one group, by replica ID.
+// memberDistances has the distances of the members of one shard, by replica ID.
 type memberDistances []*distance
 
-// distances returns those of all groups.
+// distances returns those of all shards.
 func (all basePorts) distances(t *topology.Topology) []memberDistances {
-	groups := make([]memberDistances, len(t.Groups))
-	for g := range groups {
+	shards := make([]memberDistances, len(t.Groups))
+	for g := range shards {
 		for _, name := range t.Groups[g].Members {
 			d := new(distance)
 			if node, ok := t.Node(name); ok {
 				d = &all.find(node.Host, node.Port).distance
 			}
-			groups[g] = append(groups[g], d)
+			shards[g] = append(shards[g], d)
 		}
 	}
-	return groups
+	return shards
 }
 
 // nearerThan returns the members that are known to be nearer than one of them.

@@ -34,7 +34,7 @@ type follower struct {
 	known  txn.TopologyReply
 	digest uint64 // of the last answer with a body
 	ports  basePorts
-	// distances are by group. They change only in a turn, so a turn may read them without mu.
+	// distances are by shard. They change only in a turn, so a turn may read them without mu.
 	distances []memberDistances
 	// nonce is that of the questions since the last poll, and nonce-1 of those before.
 	nonce    wire.View
@@ -133,8 +133,8 @@ func (c *Conn) receiveAnswer(now wire.Time, a baseport.Answer) {
 	}
 	if a.LoggedIn {
 		c.useLogin()
-		for group := range wire.GroupID(len(c.addrs)) {
-			c.coord.Relocate(now, group)
+		for shard := range wire.ShardID(len(c.addrs)) {
+			c.coord.Relocate(now, shard)
 		}
 	}
 	f := &c.follower
@@ -198,14 +198,14 @@ func DecodeTopology(body []byte) (r txn.TopologyReply, ok bool) {
 	}
 	for id, g := range r.Topology.Groups {
 		unlisted := func(name string) bool { _, ok := r.Topology.Node(name); return !ok }
-		if len(g.Members) == 0 && !r.Slots.Removed(wire.GroupID(id)) || len(g.Members) > topology.MaxReplicas || slices.ContainsFunc(g.Members, unlisted) {
+		if len(g.Members) == 0 && !r.Slots.Removed(wire.ShardID(id)) || len(g.Members) > topology.MaxReplicas || slices.ContainsFunc(g.Members, unlisted) {
 			return r, false
 		}
 	}
 	return r, true
 }
 
-// relocate takes over the present members and addresses, and repeats the requests to the groups in
+// relocate takes over the present members and addresses, and repeats the requests to the shards in
 // which they have changed.
 func (c *Conn) relocate(now wire.Time, before *txn.TopologyReply) {
 	f, old := &c.follower, c.addrs
@@ -215,7 +215,7 @@ func (c *Conn) relocate(now wire.Time, before *txn.TopologyReply) {
 	f.distances = f.ports.distances(&top)
 	f.ports.announce(c.base, &top, c.addrs)
 	moved := false
-	for g := range wire.GroupID(len(c.addrs)) {
+	for g := range wire.ShardID(len(c.addrs)) {
 		if int(g) >= len(old) || !slices.Equal(c.addrs[g], old[g]) || before.Epoch(g) != f.known.Epoch(g) {
 			moved = true
 			c.coord.Relocate(now, g)

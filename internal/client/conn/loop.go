@@ -147,17 +147,17 @@ func (c *Conn) sleepTime(now, due wire.Time, received bool) time.Duration {
 // receive passes a frame to the coordinator if it comes from this cluster. Its sender may have a
 // replica ID of later members than the known ones.
 func (c *Conn) receive(now wire.Time, f *wire.Frame) {
-	if f.Cluster != c.cluster || int64(f.Group) >= int64(len(c.addrs)) || f.Sender >= wire.MaxReplicas {
+	if f.Cluster != c.cluster || int64(f.Shard) >= int64(len(c.addrs)) || f.Sender >= wire.MaxReplicas {
 		return
 	}
-	from := coordinator.Target{Group: f.Group, Replica: f.Sender}
+	from := coordinator.Target{Shard: f.Shard, Replica: f.Sender}
 	if wall := int64(f.Op); wall != 0 { // only a leader tells the time
 		c.clock.record(now, wall)
-		c.placement.Load().clocks[f.Group].record(now, wall)
+		c.placement.Load().clocks[f.Shard].record(now, wall)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.coord.Saw(now, f.Group, f.View)
+	c.coord.Saw(now, f.Shard, f.View)
 	c.coord.Proved(now, from, f.Kind, f.Chosen)
 	c.coord.Step(now, from, f.Kind, f.Body)
 }
@@ -217,16 +217,16 @@ func (c *Conn) unlocked(part func()) {
 func (c *Conn) sendRequests(requests []coordinator.Outgoing) {
 	for i := range requests {
 		m := &requests[i]
-		if int(m.To.Replica) >= len(c.addrs[m.To.Group]) {
-			continue // the group has shrunk, or is removed
+		if int(m.To.Replica) >= len(c.addrs[m.To.Shard]) {
+			continue // the shard has shrunk, or is removed
 		}
-		mark := fitness.ClientMark(c.follower.distances[m.To.Group].nearerThan(m.To.Replica))
+		mark := fitness.ClientMark(c.follower.distances[m.To.Shard].nearerThan(m.To.Replica))
 		f := wire.Frame{
-			Header: wire.Header{Kind: m.Kind, Cluster: c.cluster, Group: m.To.Group, View: m.View, Chosen: m.Proof, Sender: wire.ClientSender, Incarnation: mark},
+			Header: wire.Header{Kind: m.Kind, Cluster: c.cluster, Shard: m.To.Shard, View: m.View, Chosen: m.Proof, Sender: wire.ClientSender, Incarnation: mark},
 			Body:   m.Body,
 		}
 		// The coordinator repeats what is lost here, as it does for what the network loses.
-		_ = c.out.Put(c.addrs[m.To.Group][m.To.Replica], &f, c.keys.Client)
+		_ = c.out.Put(c.addrs[m.To.Shard][m.To.Replica], &f, c.keys.Client)
 	}
 	_ = c.out.Flush(c.socket)
 }

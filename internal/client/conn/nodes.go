@@ -98,7 +98,7 @@ func (all *basePorts) setNodes(t *topology.Topology) {
 	})
 }
 
-// replicas returns the addresses of all replicas, by group and replica ID. One that is not known is
+// replicas returns the addresses of all replicas, by shard and replica ID. One that is not known is
 // invalid.
 func (all basePorts) replicas(t *topology.Topology) [][]wire.Addr {
 	addrs := make([][]wire.Addr, len(t.Groups))

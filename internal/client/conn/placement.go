@@ -30,7 +30,7 @@ func (c *Conn) setLayout(now wire.Time) {
 }
 
 // ShardOf returns the owner of a key. For a key that is on its way it returns the last one.
-func (p *Placement) ShardOf(key string) wire.GroupID {
+func (p *Placement) ShardOf(key string) wire.ShardID {
 	g, ok := p.layout.Of([]byte(key))
 	if !ok {
 		if g, _ = p.complete.Of([]byte(key)); p.layout.Fact(g).Removed {
@@ -56,7 +56,7 @@ func (c *Conn) Layout() *slots.Layout { return c.placement.Load().layout }
 func (c *Conn) Topology() *topology.Topology { return c.topology.Load() }
 
 // Level returns the feature level in the last answer of a shard.
-func (c *Conn) Level(g wire.GroupID) wire.Level {
+func (c *Conn) Level(g wire.ShardID) wire.Level {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.coord.Level(g)

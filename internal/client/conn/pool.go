@@ -29,7 +29,7 @@ func (c *Conn) NewCall(kind Kind) *Call {
 func newCall() *Call {
 	m := new(struct {
 		call   Call
-		shards [2]wire.GroupID
+		shards [2]wire.ShardID
 		claims [2]claim
 		keys   [2][]byte
 		text   [64]byte

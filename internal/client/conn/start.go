@@ -112,12 +112,12 @@ func (c *Conn) start(now wire.Time, k *Call) {
 	case Users:
 		k.Users.start(now, k.token, c.coord.Coordinator)
 	case Gate:
-		k.Gate.Wanted = coordinator.SetGate(now, c.coord.Coordinator, k.token, k.Gate.Group, k.Gate.Restore, k.Gate.Closed, &k.Gate.After)
+		k.Gate.Wanted = coordinator.SetGate(now, c.coord.Coordinator, k.token, k.Gate.Shard, k.Gate.Restore, k.Gate.Closed, &k.Gate.After)
 	case Moment:
 		if k.Turn != nil {
 			c.coord.MomentInTurn(now, k.token, k.Scanned, k.Turn.Rank)
 		} else {
-			c.coord.Moment(now, k.token, k.Groups)
+			c.coord.Moment(now, k.token, k.Shards)
 		}
 	case Turn:
 		c.coord.TakeTurn(now, k.token, k.Turn)
@@ -135,9 +135,9 @@ func (c *Conn) start(now wire.Time, k *Call) {
 
 func (u *UsersCall) start(now wire.Time, token uint64, coord *coordinator.Coordinator) {
 	if u.Set != nil {
-		coord.SetUsers(now, token, u.Group, u.Set)
+		coord.SetUsers(now, token, u.Shard, u.Set)
 	} else {
-		coord.Users(now, token, u.Group, u.Page, &u.Reply)
+		coord.Users(now, token, u.Shard, u.Page, &u.Reply)
 	}
 }
 
@@ -156,9 +156,9 @@ func (c *Conn) cancel(now wire.Time, k *Call) {
 
 // refuse completes a call that waits. The cause names the shard for which it has waited.
 func (c *Conn) refuse(now wire.Time, k *Call) {
-	done := coordinator.Completion{Token: k.token, Result: coordinator.ResultOverloaded, Group: k.waitsIn.shard}
+	done := coordinator.Completion{Token: k.token, Result: coordinator.ResultOverloaded, Shard: k.waitsIn.shard}
 	done.Cause = coordinator.Cause{
-		Group:  done.Group,
+		Group:  done.Shard,
 		Detail: fmt.Sprintf("nothing was sent: %d such requests wait for the shard in this client", k.waitsIn.waiting.len),
 	}
 	outage, down := c.coord.Down(now, k.class, k.shards...)
@@ -168,8 +168,8 @@ func (c *Conn) refuse(now wire.Time, k *Call) {
 		if outage.Detail == "" && !k.retried {
 			outage.Detail = done.Cause.Detail
 		}
-		done.Group, done.Cause = outage.Group, outage
-	case c.coord.StuckAt(now, done.Group) >= times.DownAfter:
+		done.Shard, done.Cause = outage.Group, outage
+	case c.coord.StuckAt(now, done.Shard) >= times.DownAfter:
 		done.Result = coordinator.ResultCancelled
 		done.Cause.Silent = true
 	case k.purpose == awaitsTurn: // behind others that wait at the leader

@@ -9,14 +9,14 @@ import (
 // This file is about the turns of transactions at contended keys, see package turn.
 
 // Rank returns the rank of a transaction that began at a time, by the clocks of a shard.
-func (c *Conn) Rank(g wire.GroupID, began time.Time) uint64 {
+func (c *Conn) Rank(g wire.ShardID, began time.Time) uint64 {
 	return c.rankAt(g, wire.Time(began.Sub(c.epoch)))
 }
 
 // rankAt returns the rank of a transaction that began at a time of the loop: that time by the
 // clocks of a shard. The nanoseconds keep the ranks of one process apart, and those of different
 // ones by chance.
-func (c *Conn) rankAt(g wire.GroupID, began wire.Time) uint64 {
+func (c *Conn) rankAt(g wire.ShardID, began wire.Time) uint64 {
 	const spread, step = 1000, 7 // nested calls take the ranks between two steps
 	at, _ := c.placement.Load().clocks[g].At(began, 0)
 	return uint64(max(at-at%spread, spread)) + step*c.env.Serial()%spread
@@ -47,7 +47,7 @@ func (c *Conn) EndTurn(rank uint64) {
 }
 
 // LastShard returns the shard that would vote last on the work of a commit, and so need no locks.
-func (k *Call) LastShard(c *Conn) (wire.GroupID, bool) {
+func (k *Call) LastShard(c *Conn) (wire.ShardID, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.coord.LastShard(&k.Work)

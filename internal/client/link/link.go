@@ -74,14 +74,14 @@ type Simulated interface {
 type Users interface {
 	// Serving returns the shards that answer clients, as far as is known: those that have slots,
 	// or have had some.
-	Serving() []wire.GroupID
+	Serving() []wire.ShardID
 	// ConfirmServing is Serving for a moment during the call. It needs the owners of all slots.
-	ConfirmServing(ctx context.Context) ([]wire.GroupID, error)
+	ConfirmServing(ctx context.Context) ([]wire.ShardID, error)
 	// Encrypts returns an error if the client has no login.
 	Encrypts() error
-	Page(ctx context.Context, g wire.GroupID, page rights.UsersRequest) (rights.UsersReply, error)
+	Page(ctx context.Context, g wire.ShardID, page rights.UsersRequest) (rights.UsersReply, error)
 	// Set returns when the records are on the disks of the shard.
-	Set(ctx context.Context, g wire.GroupID, records []rights.Encoded) error
+	Set(ctx context.Context, g wire.ShardID, records []rights.Encoded) error
 	// ClearNodes returns the names of the nodes that say that their encryption is off.
 	ClearNodes(ctx context.Context) ([]string, error)
 }

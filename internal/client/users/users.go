@@ -77,7 +77,7 @@ func (r *Reader) Read(ctx context.Context) (rights.Table, error) {
 	var mu sync.Mutex
 	timer := time.AfterFunc(time.Hour, stop)
 	defer timer.Stop()
-	err := r.eachShard(r.cluster.Serving(), func(g wire.GroupID) error {
+	err := r.eachShard(r.cluster.Serving(), func(g wire.ShardID) error {
 		table, err := r.readShard(deadline, g)
 		if err == nil || errors.Is(err, client.ErrDenied) {
 			first.Do(func() { timer.Reset(r.patience) })
@@ -98,7 +98,7 @@ func (r *Reader) Read(ctx context.Context) (rights.Table, error) {
 
 // readShard returns the table of a shard. If it changes between two pages, each record is at least
 // as new as it was at the call.
-func (r *Reader) readShard(ctx context.Context, g wire.GroupID) (rights.Table, error) {
+func (r *Reader) readShard(ctx context.Context, g wire.ShardID) (rights.Table, error) {
 	var records []rights.Record
 	old := r.shards[g]
 	for ask := (rights.UsersRequest{Digest: old.Digest()}); ; {
@@ -116,18 +116,18 @@ func (r *Reader) readShard(ctx context.Context, g wire.GroupID) (rights.Table, e
 }
 
 // eachShard calls do for some shards, which ascend, at the same time.
-func (r *Reader) eachShard(groups []wire.GroupID, do func(wire.GroupID) error) error {
-	for len(r.shards) <= int(groups[len(groups)-1]) {
+func (r *Reader) eachShard(shards []wire.ShardID, do func(wire.ShardID) error) error {
+	for len(r.shards) <= int(shards[len(shards)-1]) {
 		r.shards = append(r.shards, rights.Table{})
 	}
-	errs := make([]error, len(groups))
+	errs := make([]error, len(shards))
 	var wg sync.WaitGroup
-	for i, g := range groups {
+	for i, g := range shards {
 		wg.Go(func() { errs[i] = do(g) })
 	}
 	wg.Wait()
 	if errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(errs) > 0 {
-		return &ShardsError{Reached: len(groups) - len(errs), Failed: errs}
+		return &ShardsError{Reached: len(shards) - len(errs), Failed: errs}
 	}
 	return nil
 }

@@ -31,9 +31,9 @@ type fake struct {
 	unknown int
 }
 
-func (f *fake) Serving() []wire.GroupID { return []wire.GroupID{0, 1, 2}[:3-f.unknown] }
+func (f *fake) Serving() []wire.ShardID { return []wire.ShardID{0, 1, 2}[:3-f.unknown] }
 
-func (f *fake) ConfirmServing(context.Context) ([]wire.GroupID, error) {
+func (f *fake) ConfirmServing(context.Context) ([]wire.ShardID, error) {
 	f.unknown = 0
 	return f.Serving(), nil
 }
@@ -41,7 +41,7 @@ func (f *fake) ConfirmServing(context.Context) ([]wire.GroupID, error) {
 func (*fake) Encrypts() error                                    { return nil }
 func (f *fake) ClearNodes(ctx context.Context) ([]string, error) { return f.off, ctx.Err() }
 
-func (f *fake) do(ctx context.Context, g wire.GroupID, serve func(*rights.Table)) error {
+func (f *fake) do(ctx context.Context, g wire.ShardID, serve func(*rights.Table)) error {
 	if f.refuses[g] == client.ErrUnavailable {
 		<-ctx.Done()
 	}
@@ -57,7 +57,7 @@ func (f *fake) do(ctx context.Context, g wire.GroupID, serve func(*rights.Table)
 	return nil
 }
 
-func (f *fake) Page(ctx context.Context, g wire.GroupID, ask rights.UsersRequest) (reply rights.UsersReply, err error) {
+func (f *fake) Page(ctx context.Context, g wire.ShardID, ask rights.UsersRequest) (reply rights.UsersReply, err error) {
 	err = f.do(ctx, g, func(t *rights.Table) {
 		if reply.Digest = t.Digest(); reply.Digest != ask.Digest {
 			reply.Records, reply.More = rights.Page(t.After(ask.After))
@@ -67,7 +67,7 @@ func (f *fake) Page(ctx context.Context, g wire.GroupID, ask rights.UsersRequest
 	return reply, err
 }
 
-func (f *fake) Set(ctx context.Context, g wire.GroupID, records []rights.Encoded) error {
+func (f *fake) Set(ctx context.Context, g wire.ShardID, records []rights.Encoded) error {
 	return f.do(ctx, g, func(t *rights.Table) {
 		for i := range records {
 			*t = t.Merge(records[i].Record())

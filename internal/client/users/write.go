@@ -68,24 +68,24 @@ func write(ctx context.Context, c link.Users, records []rights.Record) error {
 // writeServing writes to the shards that serve, and then to those that have begun to meanwhile. A
 // shard that takes slots after that gets the records of their source first.
 func (r *Reader) writeServing(ctx context.Context, all, given rights.Table) error {
-	var written []wire.GroupID
-	for groups := r.cluster.Serving(); len(groups) > 0; {
-		if err := r.eachShard(groups, func(g wire.GroupID) error { return r.writeShard(ctx, g, all, given) }); err != nil {
+	var written []wire.ShardID
+	for shards := r.cluster.Serving(); len(shards) > 0; {
+		if err := r.eachShard(shards, func(g wire.ShardID) error { return r.writeShard(ctx, g, all, given) }); err != nil {
 			return err
 		}
-		written = append(written, groups...)
+		written = append(written, shards...)
 		serving, err := r.cluster.ConfirmServing(ctx)
 		if err != nil && !errors.Is(err, client.ErrDenied) { // a sender that has revoked itself learns no more
 			return &ShardsError{Reached: len(written), Failed: []error{err}}
 		}
-		groups = slices.DeleteFunc(serving, func(g wire.GroupID) bool { return slices.Contains(written, g) })
+		shards = slices.DeleteFunc(serving, func(g wire.ShardID) bool { return slices.Contains(written, g) })
 	}
 	return nil
 }
 
 // writeShard sends what a shard lacks of a table. It also sends the given records that the shard
 // has, because only the answer says that they are on its disks.
-func (r *Reader) writeShard(ctx context.Context, g wire.GroupID, all, given rights.Table) error {
+func (r *Reader) writeShard(ctx context.Context, g wire.ShardID, all, given rights.Table) error {
 	var rest, admins []*rights.Record
 	for u := range all.All() {
 		switch {

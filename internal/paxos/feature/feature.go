@@ -34,7 +34,7 @@ const (
 	// Parts gives each part of a merged transaction its own stamp. Members know [wire.FlagSilent],
 	// and so acknowledge a burst of entries once. They take entries that travel in pieces.
 	Parts wire.Level = 8
-	// Members lets the members of a group change.
+	// Members lets the members of a shard change.
 	Members wire.Level = 9
 	// Users brings user records and rights. Redis servers store streams, indexes of sorted sets,
 	// and databases.

@@ -15,7 +15,7 @@ type Times struct {
 	Until wire.Time
 	// Lease is until when it may answer clients that do not ask the followers.
 	Lease wire.Time
-	// WallAhead is how far the wall clocks of the group are ahead of the boot-time clock.
+	// WallAhead is how far the wall clocks of the shard are ahead of the boot-time clock.
 	WallAhead int64
 	// ProofStep is the present [wire.ProofStep]. Requests with older proofs go to the process.
 	ProofStep int64
@@ -114,7 +114,7 @@ func (c *Cache) Begin(ownership wire.Op) bool {
 	return true
 }
 
-// Extend sets the deadlines and the group's clock, see [Times].
+// Extend sets the deadlines and the shard's clock, see [Times].
 func (c *Cache) Extend(until, lease wire.Time, wallAhead int64) {
 	c.setTimes(Times{Until: until, Lease: lease, WallAhead: wallAhead, ProofStep: c.times.ProofStep})
 }

@@ -33,7 +33,7 @@ func newClient(l Login) *Cipher { return NewCipher(ForClient(l).Founded(founding
 // frame returns a frame with size bytes after its readable head. It has alice's ticket unless it is
 // for a node.
 func frame(kind wire.Kind, size int) wire.Frame {
-	f := wire.Frame{Header: wire.Header{Kind: kind, Cluster: 1, Group: 2, View: 3, Op: 4, Chosen: 5}}
+	f := wire.Frame{Header: wire.Header{Kind: kind, Cluster: 1, Shard: 2, View: 3, Op: 4, Chosen: 5}}
 	f.Body = append(make([]byte, clearBytes(kind)), bytes.Repeat([]byte("hello"), size/5+1)[:size]...)
 	if !kind.FromReplica() {
 		f.Ticket = alice.Ticket

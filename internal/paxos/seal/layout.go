@@ -117,5 +117,5 @@ func Unreadable(datagram []byte) (answer wire.Frame, ok bool) {
 		return answer, false
 	}
 	e, ok := EnvelopeOf(&f)
-	return wire.Frame{Header: wire.Header{Kind: wire.KindUnreadable, Cluster: f.Cluster, Group: f.Group, Op: wire.Op(e.Ticket.Random)}}, ok
+	return wire.Frame{Header: wire.Header{Kind: wire.KindUnreadable, Cluster: f.Cluster, Shard: f.Shard, Op: wire.Op(e.Ticket.Random)}}, ok
 }

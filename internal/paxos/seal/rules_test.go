@@ -245,7 +245,7 @@ func unreadableIsWrong() string {
 		from, _ := ends(kind)
 		f := frame(kind, 50)
 		answer, ok := Unreadable(encrypt(from, f))
-		if ok != kind.FromClient() || ok && (answer.Op != wire.Op(alice.Ticket.Random) || answer.Group != f.Group || answer.Body != nil) {
+		if ok != kind.FromClient() || ok && (answer.Op != wire.Op(alice.Ticket.Random) || answer.Shard != f.Shard || answer.Body != nil) {
 			return fmt.Sprintf("%v: %+v, %v", kind, answer, ok)
 		}
 		if _, ok := Unreadable(must(f.Append(nil))); ok {

@@ -115,7 +115,7 @@ func (c *Core) Agrees() bool {
 
 // MayHaveServed reports whether a shard with some members must not form by itself. It goes by the
 // data directories with which they have last answered.
-func (c *Core) MayHaveServed(id wire.GroupID, members []string) bool {
+func (c *Core) MayHaveServed(id wire.ShardID, members []string) bool {
 	disks := []uint64{c.claim.Self.Disk}
 	for i := range c.peers {
 		if slices.Contains(members, c.peers[i].Name) {

@@ -45,8 +45,8 @@ func (c *Core) Stored(stored directory.Directory, digest uint64) *View {
 		return old
 	}
 	v.Members = make([][]wire.Addr, len(v.Topology.Groups))
-	for g, group := range v.Topology.Groups {
-		for _, name := range group.Members {
+	for g, shard := range v.Topology.Groups {
+		for _, name := range shard.Members {
 			v.Members[g] = append(v.Members[g], ReplicaAt(v.Addrs[name], topology.ID(g)))
 		}
 	}

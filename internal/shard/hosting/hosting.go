@@ -21,12 +21,12 @@ type News struct {
 	// Name is that of the node. Directory has the facts that are on its disk.
 	Name      string
 	Directory *directory.Directory
-	Shard     wire.GroupID
+	Shard     wire.ShardID
 	// MayHaveServed: the shard must not form by itself, see [paxos.Past].
 	MayHaveServed bool
-	// Groups are the addresses of the members of all shards, by the directory. Nodes has the
+	// Shards are the addresses of the members of all shards, by the directory. Nodes has the
 	// address of this shard's port on each node.
-	Groups [][]wire.Addr
+	Shards [][]wire.Addr
 	Nodes  map[string]wire.Addr
 	// Silent are nodes that are known not to answer. A leader adds the members that it misses.
 	Silent []string
@@ -36,19 +36,19 @@ type News struct {
 }
 
 // NewsOf returns what the replica of a shard has to know, except for [News.Leader].
-func NewsOf(c *gossip.Core, v *gossip.View, id wire.GroupID) News {
+func NewsOf(c *gossip.Core, v *gossip.View, id wire.ShardID) News {
 	nodes := make(map[string]wire.Addr, len(v.Addrs))
 	for name, base := range v.Addrs {
 		nodes[name] = gossip.ReplicaAt(base, topology.ID(id))
 	}
 	return News{
-		Name: c.Name(), Directory: &v.Directory, Shard: id, Groups: v.Members, Nodes: nodes,
+		Name: c.Name(), Directory: &v.Directory, Shard: id, Shards: v.Members, Nodes: nodes,
 		MayHaveServed: c.MayHaveServed(id, v.Topology.Groups[id].Members), Silent: c.Silent(),
 	}
 }
 
 // Members returns the update which says that a shard has served with some members.
-func Members(id wire.GroupID, m paxos.Membership) func(*directory.Directory) bool {
+func Members(id wire.ShardID, m paxos.Membership) func(*directory.Directory) bool {
 	return func(d *directory.Directory) bool {
 		return d.AddShard(directory.Shard{ID: id, Epoch: m.Epoch, Served: true, Members: m.Names})
 	}
@@ -73,8 +73,8 @@ func (n *News) Configure(cfg *paxos.Config) {
 
 // Locate sets the fields that say where the replicas are.
 func (n *News) Locate(cfg *replica.Config) {
-	cfg.Cluster, cfg.Group, cfg.Name = wire.ClusterID(n.Directory.Cluster), n.Shard, n.Name
-	cfg.Groups, cfg.Nodes = n.Groups, n.Nodes
+	cfg.Cluster, cfg.Shard, cfg.Name = wire.ClusterID(n.Directory.Cluster), n.Shard, n.Name
+	cfg.Shards, cfg.Nodes = n.Shards, n.Nodes
 }
 
 func (n *News) forCore(down []string) (paxos.Past, paxos.Directory) {
@@ -96,7 +96,7 @@ func Tell(r *replica.Replica, n *News) directory.Held {
 	if r.Left() {
 		return directory.Held{Shard: n.Shard, Left: true}
 	}
-	r.LocateNodes(n.Groups, n.Nodes)
+	r.LocateNodes(n.Shards, n.Nodes)
 	e := r.Engine().(changing)
 	down, present := slices.Clone(n.Silent), e.Presence().Members
 	for i, name := range e.Membership().Names {

@@ -65,7 +65,7 @@ type cluster struct {
 
 type member struct {
 	c       *cluster
-	group   wire.GroupID
+	id      wire.ShardID
 	self    wire.ReplicaID
 	disk    replica.MemoryDisk
 	replica *replica.Replica
@@ -76,13 +76,13 @@ type member struct {
 func newCluster(t *testing.T) *cluster {
 	c := &cluster{t: t, now: 1}
 	names := []string{"a", "b", "c"}
-	c.directory = directory.New(&topology.Topology{Cluster: clusterID, Map: topology.NewMap(1), Groups: []topology.Group{{Members: names}}})
+	c.directory = directory.New(&topology.Topology{Cluster: clusterID, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: names}}})
 	for g, peers := range addresses {
-		id := wire.GroupID(g)
+		id := wire.ShardID(g)
 		c.directory.AddAddition(directory.Addition{ID: id, Members: names[:len(peers)]})
 		c.directory.AddShard(directory.Shard{ID: id, Served: true, Members: names[:len(peers)]})
 		for r := range peers {
-			m := &member{c: c, group: id, self: wire.ReplicaID(r)}
+			m := &member{c: c, id: id, self: wire.ReplicaID(r)}
 			m.boot()
 			c.members = append(c.members, m)
 		}
@@ -93,30 +93,30 @@ func newCluster(t *testing.T) *cluster {
 
 // boot starts the replica without data.
 func (m *member) boot() {
-	c, peers := m.c, addresses[m.group]
-	promise, err := replica.Boot(&m.disk, paxos.Promise{Cluster: clusterID, Group: m.group, Replica: m.self})
+	c, peers := m.c, addresses[m.id]
+	promise, err := replica.Boot(&m.disk, paxos.Promise{Cluster: clusterID, Group: m.id, Replica: m.self})
 	must(c.t, err)
 	limits := paxos.DefaultLimits()
 	limits.KeepBytes = 16 << 10
 	core, err := paxos.New(paxos.Config{
-		Cluster: clusterID, Group: m.group, Self: m.self, Replicas: len(peers), Timing: paxos.DefaultTiming(), Limits: limits,
+		Cluster: clusterID, Group: m.id, Self: m.self, Replicas: len(peers), Timing: paxos.DefaultTiming(), Limits: limits,
 		Levels: paxos.Levels{Known: feature.Newest, Allowed: feature.Newest}, Rand: rand.New(rand.NewSource(int64(m.self))),
 	}, promise, c.now)
 	must(c.t, err)
 	m.engine = multipaxos.New(core, m.shard(), leader.Config{
-		Replicas:  func(g wire.GroupID) int { return len(c.directory.Shard(g).Members) },
+		Replicas:  func(g wire.ShardID) int { return len(c.directory.Shard(g).Members) },
 		Directory: func() *directory.Directory { return &c.directory },
 		Publish:   func(update func(*directory.Directory) bool) { update(&c.directory) },
 		// Old versions stay, as in a large shard.
 		Retention: retention, GarbageBytes: 1 << 30, SessionTimeout: sessionTimeout, BatchBytes: 256 << 10,
 	})
 	m.replica = replica.New(replica.Config{
-		Cluster: clusterID, Group: m.group, Self: m.self, Peers: peers, Groups: addresses, Keys: keys, ProofKey: proofKey, DatagramBytes: 1400,
+		Cluster: clusterID, Shard: m.id, Self: m.self, Peers: peers, Shards: addresses, Keys: keys, ProofKey: proofKey, DatagramBytes: 1400,
 	}, m.engine, &m.disk, replica.UserSpace{})
 }
 
 func (m *member) shard() participant.Config {
-	return participant.Config{Group: m.group, Map: topology.NewMap(1), HistoryBytes: 16 << 10}
+	return participant.Config{Shard: m.id, Map: topology.NewMap(1), HistoryBytes: 16 << 10}
 }
 
 // Send makes a member the transport of its replica.
@@ -124,12 +124,12 @@ func (m *member) Send(batch []transport.Datagram) error {
 	c := m.c
 	for _, d := range batch {
 		data := slices.Clone(d.Data)
-		i := slices.IndexFunc(c.members, func(to *member) bool { return addresses[to.group][to.self] == d.Addr })
+		i := slices.IndexFunc(c.members, func(to *member) bool { return addresses[to.id][to.self] == d.Addr })
 		if i < 0 {
 			transport.Each(data, keys, func(f wire.Frame) { c.answers = append(c.answers, f) })
 			continue
 		}
-		c.members[i].inbox = append(c.members[i].inbox, transport.Datagram{Addr: addresses[m.group][m.self], Data: data})
+		c.members[i].inbox = append(c.members[i].inbox, transport.Datagram{Addr: addresses[m.id][m.self], Data: data})
 	}
 	return nil
 }

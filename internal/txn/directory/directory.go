@@ -53,8 +53,8 @@ type Directory struct {
 // yet, and no name is taken.
 func New(top *topology.Topology) Directory {
 	d := Directory{Layout: top.Digest(), Cluster: top.Cluster, Map: top.Map}
-	for g, group := range top.Groups {
-		d.Shards = append(d.Shards, Shard{ID: wire.GroupID(g), Members: slices.Clone(group.Members)})
+	for g, shard := range top.Groups {
+		d.Shards = append(d.Shards, Shard{ID: wire.ShardID(g), Members: slices.Clone(shard.Members)})
 	}
 	for _, n := range top.Nodes {
 		d.AddNode(Node{Name: n.Name, Host: n.Host, Port: n.Port})
@@ -92,7 +92,7 @@ func (d *Directory) Topology() topology.Topology {
 		if d.Slots.Removed(s.ID) {
 			s.Members = nil
 		}
-		top.Groups = append(top.Groups, topology.Group{Members: s.Members})
+		top.Groups = append(top.Groups, topology.Shard{Members: s.Members})
 	}
 	for _, n := range d.Nodes {
 		if n.Removed && len(top.ReplicasOn(n.Name)) == 0 {
@@ -181,7 +181,7 @@ func (d *Directory) Earlier() Directory {
 // EarlierDigest is the digest that a version without facts about nodes computes.
 func (d *Directory) EarlierDigest() uint64 {
 	type fact struct {
-		ID     wire.GroupID
+		ID     wire.ShardID
 		Epoch  wire.Epoch
 		Served bool
 	}

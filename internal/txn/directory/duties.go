@@ -17,7 +17,7 @@ const (
 // Held describes a replica that a node has, running or on its disk. One that does not answer has
 // only its shard.
 type Held struct {
-	Shard wire.GroupID
+	Shard wire.ShardID
 	// Stopped: its promise is on the disk, and it does not run.
 	Stopped bool
 	// Ready: it needs no copy of the state. Copies: it is a learner that is getting one.
@@ -43,7 +43,7 @@ const (
 
 // Duty is one thing that a node has to do now.
 type Duty struct {
-	Shard  wire.GroupID
+	Shard  wire.ShardID
 	Action Action
 }
 
@@ -134,7 +134,7 @@ func extend[T any](list []T, n int) []T { return append(list, make([]T, max(0, n
 
 // Leader returns the member that is to lead a shard now, or nothing for any. Until the shard has
 // its wanted members the leader stays, because learners copy from it.
-func (h *Host) Leader(now wire.Time, d *Directory, id wire.GroupID) string {
+func (h *Host) Leader(now wire.Time, d *Directory, id wire.ShardID) string {
 	if int64(id) >= int64(len(h.spread)) || h.plan != [2]uint64{d.Plan.Counter, d.Plan.ID} || now >= h.spread[id].until {
 		return ""
 	}

@@ -16,7 +16,7 @@ import (
 func planned(shards int, members, wanted string) *Directory {
 	d := &Directory{}
 	for g := range shards {
-		d.AddShard(Shard{ID: wire.GroupID(g), Served: true, Members: strings.Split(members, "")})
+		d.AddShard(Shard{ID: wire.ShardID(g), Served: true, Members: strings.Split(members, "")})
 	}
 	if wanted != "" {
 		d.Plan = Plan{Counter: 1, Members: slices.Repeat([][]string{strings.Split(wanted, "")}, shards)}
@@ -94,7 +94,7 @@ func TestNodesAgreeOnLeadersWhenAStepEndsAfterACancel(t *testing.T) {
 	for _, d := range []*Directory{before, after} {
 		h.Duties(now, d, nil)
 		for g, want := range d.Leaders() {
-			if got := h.Leader(now, d, wire.GroupID(g)); got != want {
+			if got := h.Leader(now, d, wire.ShardID(g)); got != want {
 				t.Errorf("members %v: shard %d is to be led by %q, and other nodes say %q", d.Shards[g].Members, g, got, want)
 			}
 		}
@@ -117,7 +117,7 @@ func TestNoLeadersAreSpreadMoreEvenly(t *testing.T) {
 	for range 200 {
 		var d Directory
 		for g := range 1 + random.IntN(6) {
-			s := Shard{ID: wire.GroupID(g)}
+			s := Shard{ID: wire.ShardID(g)}
 			for _, i := range random.Perm(5)[:1+2*random.IntN(2)] {
 				s.Members = append(s.Members, fmt.Sprint("n", i))
 			}

@@ -108,7 +108,7 @@ func (d *Directory) AddNode(n Node) bool {
 
 // Shard is the fact about one shard. Its version is the epoch. A member writes it.
 type Shard struct {
-	ID    wire.GroupID
+	ID    wire.ShardID
 	Epoch wire.Epoch
 	// Served: the shard has served in the epoch.
 	Served bool
@@ -122,15 +122,15 @@ type Shard struct {
 func (s Shard) founding() bool { return uint16(s.Epoch) == 0 }
 
 // Shard returns the fact about a shard. It is zero if nothing is known.
-func (d *Directory) Shard(id wire.GroupID) Shard {
+func (d *Directory) Shard(id wire.ShardID) Shard {
 	if i, found := d.findShard(id); found {
 		return d.Shards[i]
 	}
 	return Shard{}
 }
 
-func (d *Directory) findShard(id wire.GroupID) (int, bool) {
-	return slices.BinarySearchFunc(d.Shards, id, func(s Shard, id wire.GroupID) int { return cmp.Compare(s.ID, id) })
+func (d *Directory) findShard(id wire.ShardID) (int, bool) {
+	return slices.BinarySearchFunc(d.Shards, id, func(s Shard, id wire.ShardID) int { return cmp.Compare(s.ID, id) })
 }
 
 // Live returns the facts about the shards that are not removed.
@@ -156,7 +156,7 @@ func (d *Directory) Served() bool {
 // unless a member still has the data directory with which the cluster was founded, or the shard was
 // added. That member would remember it. Of several members whose directories are replaced, the last
 // one finds none.
-func (d *Directory) MayHaveServed(id wire.GroupID, disks []uint64) bool {
+func (d *Directory) MayHaveServed(id wire.ShardID, disks []uint64) bool {
 	first := d.Founder
 	if i := slices.IndexFunc(d.Added, func(a Addition) bool { return a.ID == id }); i >= 0 {
 		first = func(disk uint64) bool { return disk != 0 && slices.Contains(d.Added[i].Disks, disk) }
@@ -215,7 +215,7 @@ func (d *Directory) AddPlan(p Plan) bool {
 // Wanted returns the members that the plan gives to a shard, or else the present ones. A removed
 // shard wants no change. A single member counts only until the shard is added: that may happen by
 // an earlier plan, and no step leads to a single member.
-func (d *Directory) Wanted(id wire.GroupID) []string {
+func (d *Directory) Wanted(id wire.ShardID) []string {
 	present := d.Shard(id).Members
 	if int64(id) < int64(len(d.Plan.Members)) && len(d.Plan.Members[id]) > min(len(present), 1) && !d.Slots.Removed(id) {
 		return d.Plan.Members[id]

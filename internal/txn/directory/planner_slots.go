@@ -16,17 +16,17 @@ func (d *Directory) planSlots(n int) []slots.Set {
 	if len(d.Staying()) == n && d.plannedSlots().Count() == topology.Slots {
 		return d.Plan.Slots
 	}
-	var chosen []wire.GroupID
+	var chosen []wire.ShardID
 	for s := range d.Live() {
 		chosen = append(chosen, s.ID)
 	}
-	largestFirst := func(a, b wire.GroupID) int {
+	largestFirst := func(a, b wire.ShardID) int {
 		return cmp.Compare(d.SlotsOf(b).Slots.Count(), d.SlotsOf(a).Slots.Count())
 	}
 	slices.SortStableFunc(chosen[1:], largestFirst) // shard 0 stays
 	plan := make([]slots.Set, len(d.Shards))
 	for chosen = chosen[:min(n, len(chosen))]; len(chosen) < n; plan = append(plan, nil) {
-		chosen = append(chosen, wire.GroupID(len(plan)))
+		chosen = append(chosen, wire.ShardID(len(plan)))
 	}
 	slices.SortStableFunc(chosen, largestFirst) // the first ones get the slots that remain of the division
 	share := func(i int) int { return (topology.Slots + n - 1 - i) / n }
@@ -48,7 +48,7 @@ func (d *Directory) planSlots(n int) []slots.Set {
 // plannedSlots returns the slots that the plan gives to some shard.
 func (d *Directory) plannedSlots() (all slots.Set) {
 	for g := range d.Plan.Slots {
-		all = all.Union(d.WantedSlots(wire.GroupID(g)))
+		all = all.Union(d.WantedSlots(wire.ShardID(g)))
 	}
 	return all
 }
@@ -57,7 +57,7 @@ func (d *Directory) plannedSlots() (all slots.Set) {
 // shards that the plan has yet to add.
 func (d *Directory) FinalSlots() []slots.Set {
 	planned, final := d.plannedSlots(), make([]slots.Set, max(len(d.Shards), len(d.Plan.Slots)))
-	for g := range wire.GroupID(len(final)) {
+	for g := range wire.ShardID(len(final)) {
 		final[g] = d.WantedSlots(g).Union(d.SlotsOf(g).Slots.Minus(planned))
 	}
 	return final
@@ -65,24 +65,24 @@ func (d *Directory) FinalSlots() []slots.Set {
 
 // Staying returns the shards that the cluster has when the plan is carried out. The others are
 // removed, or will be when they have been empty for a while.
-func (d *Directory) Staying() (ids []wire.GroupID) {
+func (d *Directory) Staying() (ids []wire.ShardID) {
 	for g, final := range d.FinalSlots() {
 		if g == 0 || len(final) > 0 || len(d.Plan.Slots) == 0 && !d.Resharded() {
-			ids = append(ids, wire.GroupID(g))
+			ids = append(ids, wire.ShardID(g))
 		}
 	}
 	return ids
 }
 
 // Awaited returns the slots that the plan gives to a shard, and that it does not own yet.
-func (d *Directory) Awaited(id wire.GroupID) slots.Set {
+func (d *Directory) Awaited(id wire.ShardID) slots.Set {
 	return d.WantedSlots(id).Minus(d.SlotsOf(id).Slots)
 }
 
 // Resharding reports whether slots have yet to move.
 func (d *Directory) Resharding() bool {
 	for g := range d.Plan.Slots {
-		if len(d.Awaited(wire.GroupID(g))) > 0 {
+		if len(d.Awaited(wire.ShardID(g))) > 0 {
 			return true
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // Addition is the fact that shard 0 has given out the number of a new shard.
 type Addition struct {
-	ID wire.GroupID
+	ID wire.ShardID
 	// Members are the first members, and Disks the IDs of their data directories at that time.
 	Members []string
 	Disks   []uint64
@@ -22,7 +22,7 @@ func (d *Directory) NextAddition() (Addition, bool) {
 	if g >= len(d.Plan.Slots) || g >= len(d.Plan.Members) || len(d.Plan.Members[g]) == 0 {
 		return Addition{}, false
 	}
-	a := Addition{ID: wire.GroupID(g), Members: d.Plan.Members[g]}
+	a := Addition{ID: wire.ShardID(g), Members: d.Plan.Members[g]}
 	for _, name := range a.Members {
 		n, _ := d.Node(name)
 		a.Disks = append(a.Disks, n.Disk)
@@ -58,14 +58,14 @@ func (d *Directory) AddSlots(facts ...slots.Fact) (news bool) {
 }
 
 // SlotsOf returns the fact about the slots of a shard.
-func (d *Directory) SlotsOf(id wire.GroupID) slots.Fact { return d.Slots.Of(d.Map, id) }
+func (d *Directory) SlotsOf(id wire.ShardID) slots.Fact { return d.Slots.Of(d.Map, id) }
 
 // SlotLayout returns the owners of all slots.
 func (d *Directory) SlotLayout() *slots.Layout { return slots.NewLayout(d.Map, len(d.Shards), d.Slots) }
 
 // WantedSlots returns the slots that the plan gives to a shard. Slots that it gives to none stay
 // where they are.
-func (d *Directory) WantedSlots(id wire.GroupID) slots.Set {
+func (d *Directory) WantedSlots(id wire.ShardID) slots.Set {
 	if int64(id) >= int64(len(d.Plan.Slots)) || !d.Plan.Slots[id].Valid() || d.Slots.Removed(id) {
 		return nil
 	}
@@ -76,6 +76,6 @@ func (d *Directory) WantedSlots(id wire.GroupID) slots.Set {
 func (d *Directory) Resharded() bool { return len(d.Slots) > 0 || len(d.Added) > 0 }
 
 // Unused reports whether a shard came after the founding, and has never had slots.
-func (d *Directory) Unused(id wire.GroupID) bool {
+func (d *Directory) Unused(id wire.ShardID) bool {
 	return uint32(id) >= d.Map.Shards && d.SlotsOf(id).Version == 0
 }

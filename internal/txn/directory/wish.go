@@ -37,7 +37,7 @@ func (d *Directory) NextPlan(w Wish) (Plan, error) {
 	if err := d.planMembers(w, staying, next.Plan.Members); err != nil {
 		return Plan{}, err
 	}
-	var evicted []wire.GroupID
+	var evicted []wire.ShardID
 	for s := range d.Live() {
 		// A step of the present plan may be decided, and not published yet.
 		named := slices.Concat(s.Members, d.Wanted(s.ID))
@@ -60,7 +60,7 @@ func (d *Directory) NextPlan(w Wish) (Plan, error) {
 }
 
 // planMembers chooses the members of some shards, and sets their entries in a list by shard.
-func (d *Directory) planMembers(w Wish, ids []wire.GroupID, into [][]string) error {
+func (d *Directory) planMembers(w Wish, ids []wire.ShardID, into [][]string) error {
 	p := Planner{Replicas: w.Replicas, Even: w.Even}
 	for _, n := range d.Nodes {
 		if !n.Removed && !slices.Contains(w.Drained, n.Name) {

@@ -41,7 +41,7 @@ func (d *Directory) wish(w Wish) {
 
 // carryOut adds the planned shards, gives the wanted slots to those below a number, and returns how
 // many slots have moved.
-func (d *Directory) carryOut(below wire.GroupID) (moved int) {
+func (d *Directory) carryOut(below wire.ShardID) (moved int) {
 	for a, ok := d.NextAddition(); ok; a, ok = d.NextAddition() {
 		d.AddAddition(a)
 	}
@@ -81,7 +81,7 @@ func TestPlansOfSlotsAreEvenAndStable(t *testing.T) {
 			if counts := slices.Sorted(maps.Values(load)); all.Count() != topology.Slots || counts[4]-counts[0] > 1 {
 				t.Fatalf("seed %d: slots %v, replicas %v", seed, all, load)
 			}
-			d.carryOut(wire.GroupID(r.IntN(14)))
+			d.carryOut(wire.ShardID(r.IntN(14)))
 			if again, _ := d.NextPlan(w); !reflect.DeepEqual(again, d.Plan) || len(d.Shards)-had != max(0, w.Shards-live) {
 				t.Fatalf("seed %d: with %d shards, the plan %v has become %v", seed, live, d.Plan, again)
 			}
@@ -139,7 +139,7 @@ func TestPlansDoNotUndoEachOther(t *testing.T) {
 		wanted := d.Plan.Slots
 		for _, w := range []Wish{{Drained: []string{"c"}}, {Drained: []string{"c"}, Shards: n, Even: true}} {
 			d.wish(w)
-			for g := range wire.GroupID(max(n, 4)) {
+			for g := range wire.ShardID(max(n, 4)) {
 				if m := d.Wanted(g); len(m) != 3 || slices.Contains(m, "c") || !d.WantedSlots(g).Equal(wanted[g]) {
 					t.Fatalf("%+v: shard %d gets %v and %v", w, g, m, d.WantedSlots(g))
 				}

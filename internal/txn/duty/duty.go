@@ -37,8 +37,8 @@ func (d DiskOp) Covers(op wire.Op) bool { return !d.Set || op <= d.Op }
 type Others struct{ *route.Sender }
 
 // Ask sends a request until it is stopped. Its answer may wait for disks.
-func (o Others) Ask(now wire.Time, g wire.GroupID, kind wire.Kind, body []byte) *route.Request {
-	r := &route.Request{Kind: kind, Group: o.Group(g), Body: body, Held: true}
+func (o Others) Ask(now wire.Time, g wire.ShardID, kind wire.Kind, body []byte) *route.Request {
+	r := &route.Request{Kind: kind, Shard: o.Shard(g), Body: body, Held: true}
 	o.Send(now, r)
 	return r
 }

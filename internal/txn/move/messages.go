@@ -63,7 +63,7 @@ const (
 type Step struct {
 	Action  Action
 	Attempt wire.Op
-	Target  wire.GroupID
+	Target  wire.ShardID
 	Slots   slots.Set
 	Batches uint64
 	Op      wire.Op
@@ -73,7 +73,7 @@ type Step struct {
 
 // Load is a batch that a source sends, and the command with which its target logs it.
 type Load struct {
-	Source, Target wire.GroupID
+	Source, Target wire.ShardID
 	// Move and Attempt are those of [Outgoing]. Number counts the batches of an attempt, from 0.
 	Move, Attempt wire.Op
 	Number        uint64
@@ -92,7 +92,7 @@ type Load struct {
 }
 
 // Check returns why a shard can never load the batch, or nil.
-func (m *Load) Check(target wire.GroupID) error {
+func (m *Load) Check(target wire.ShardID) error {
 	if m.Target != target || m.Source == target || !m.Slots.Valid() || m.Last && m.Released < m.Move || m.Time == math.MaxInt64 {
 		return fmt.Errorf("the batch belongs to no move to %v", target)
 	}
@@ -154,7 +154,7 @@ type Purge struct{ Through txn.Timestamp }
 // Survey asks a shard which slots it has, for a shard that has lost data. It is also the command
 // that fences the asker: whatever that has said before its op Fence no longer counts.
 type Survey struct {
-	From, Of wire.GroupID
+	From, Of wire.ShardID
 	Fence    wire.Op
 	Nonce    uint64
 }

@@ -49,7 +49,7 @@ type Ownership struct {
 type Outgoing struct {
 	// Number is the op of the first Offer, and Attempt that of the last one.
 	Number, Attempt wire.Op
-	Target          wire.GroupID
+	Target          wire.ShardID
 	Slots           slots.Set
 	// Written is the last op that has written a key of the slots.
 	Written wire.Op
@@ -62,7 +62,7 @@ type Outgoing struct {
 
 // Incoming is the copy that a shard is receiving. The zero value is none.
 type Incoming struct {
-	Source  wire.GroupID
+	Source  wire.ShardID
 	Attempt wire.Op
 	Slots   slots.Set
 	// Batches counts those that are loaded.
@@ -71,19 +71,19 @@ type Incoming struct {
 
 // Peer is what a shard remembers about another one.
 type Peer struct {
-	Shard wire.GroupID
+	Shard wire.ShardID
 	// Taken is the Release of the last move that this shard has taken from it.
 	Taken wire.Op
 	// Fence is an op of the peer. Its attempts and answers up to that op no longer count.
 	Fence wire.Op
 }
 
-func (o *Ownership) findPeer(g wire.GroupID) (int, bool) {
-	return slices.BinarySearchFunc(o.Peers, g, func(p Peer, g wire.GroupID) int { return cmp.Compare(p.Shard, g) })
+func (o *Ownership) findPeer(g wire.ShardID) (int, bool) {
+	return slices.BinarySearchFunc(o.Peers, g, func(p Peer, g wire.ShardID) int { return cmp.Compare(p.Shard, g) })
 }
 
 // Peer returns what is known about another shard.
-func (o *Ownership) Peer(g wire.GroupID) Peer {
+func (o *Ownership) Peer(g wire.ShardID) Peer {
 	if i, found := o.findPeer(g); found {
 		return o.Peers[i]
 	}
@@ -101,7 +101,7 @@ func (o *Ownership) Remember(p Peer) {
 }
 
 // Fact returns what the shard publishes.
-func (o *Ownership) Fact(self wire.GroupID) slots.Fact {
+func (o *Ownership) Fact(self wire.ShardID) slots.Fact {
 	f := slots.Fact{Shard: self, Version: o.Version, Slots: o.Slots, Changed: int64(o.Changed), Removed: o.Removed}
 	for _, p := range o.Peers {
 		if p.Taken != 0 {

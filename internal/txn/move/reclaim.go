@@ -45,7 +45,7 @@ func (all Claims) taken(source *Claim) bool {
 
 // Decide returns the slots of an unsure shard. No shard with a lower number may be unsure. last
 // returns the latest fact about a shard that the directory has.
-func (all Claims) Decide(self wire.GroupID, last func(wire.GroupID) slots.Fact) Own {
+func (all Claims) Decide(self wire.ShardID, last func(wire.ShardID) slots.Fact) Own {
 	own := Own{Slots: slots.All()}
 	var unsure []*Claim
 	for i := range all {
@@ -76,9 +76,9 @@ func (all Claims) Decide(self wire.GroupID, last func(wire.GroupID) slots.Fact) 
 // share divides free slots among unsure shards, and returns the part of one. A slot goes to the
 // copy that had it last, or else where the directory has it. The shard that decides last gets the
 // rest.
-func share(free slots.Set, self wire.GroupID, unsure []*Claim, last func(wire.GroupID) slots.Fact) (own slots.Set) {
+func share(free slots.Set, self wire.ShardID, unsure []*Claim, last func(wire.ShardID) slots.Fact) (own slots.Set) {
 	type wish struct {
-		shard wire.GroupID
+		shard wire.ShardID
 		slots slots.Set
 		time  int64
 	}

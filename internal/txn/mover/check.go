@@ -25,7 +25,7 @@ func (m *Mover) wrongVersion(named wire.Op) *txn.Refusal {
 }
 
 func (m *Mover) wrongShard(detail string) *txn.Refusal {
-	return &txn.Refusal{Reason: txn.ReasonWrongShard, Shard: uint32(m.State.Group()), Detail: detail}
+	return &txn.Refusal{Reason: txn.ReasonWrongShard, Shard: uint32(m.State.Shard()), Detail: detail}
 }
 
 // CheckCommand returns why a command is not even answered from a record, or nil.

@@ -176,8 +176,8 @@ func (t *term) onDisk(op wire.Op) bool {
 // publish tells the node what its directory lacks.
 func (m *Mover) publish(d *directory.Directory) {
 	o := m.State.Ownership()
-	if o.Version > d.SlotsOf(m.State.Group()).Version && m.onDisk(o.Version) {
-		fact := o.Fact(m.State.Group())
+	if o.Version > d.SlotsOf(m.State.Shard()).Version && m.onDisk(o.Version) {
+		fact := o.Fact(m.State.Shard())
 		m.cfg.Publish(func(d *directory.Directory) bool { return d.AddSlots(fact) })
 	}
 	for _, a := range o.Added {
@@ -190,7 +190,7 @@ func (m *Mover) publish(d *directory.Directory) {
 // addOrRetire lets shard 0 add the shards of the plan, and any other one remove itself.
 func (m *Mover) addOrRetire(d *directory.Directory) {
 	o := m.State.Ownership()
-	switch self := m.State.Group(); {
+	switch self := m.State.Shard(); {
 	case self == 0:
 		if a, ok := d.NextAddition(); ok && (len(o.Added) == 0 || o.Added[len(o.Added)-1].ID < a.ID) {
 			m.propose(wire.KindAddShard, move.AddShardBody.Append(nil, &a), m.wake)
@@ -212,11 +212,11 @@ func (m *Mover) Receive(at Moment, from wire.Addr, sender route.Target, kind wir
 	m.at = at
 	switch kind {
 	case wire.KindLoad:
-		ok = m.target.receive(from, sender.Group, body, unable)
+		ok = m.target.receive(from, sender.Shard, body, unable)
 	case wire.KindLoadReply:
 		ok = m.source.receive(sender, body)
 	case wire.KindSurvey:
-		ok = m.reclaim.answer(from, sender.Group, body, unable)
+		ok = m.reclaim.answer(from, sender.Shard, body, unable)
 	case wire.KindSurveyReply:
 		ok = m.reclaim.receive(sender, body)
 	}

@@ -43,7 +43,7 @@ func (r *surveyRound) awaited() int {
 // published a later version, which a node with an old directory may learn late.
 func (c *reclaim) check(d *directory.Directory) {
 	state, o := c.State, c.State.Ownership()
-	published := d.SlotsOf(state.Group()).Version
+	published := d.SlotsOf(state.Shard()).Version
 	c.doubts = !o.Removed && (o.Generation < state.Generation() || published > o.Version && published.Generation() < state.Generation())
 	if c.closed = c.doubts && (d.SlotsPlanned || o.Moved()); !c.doubts {
 		*c = reclaim{term: c.term}
@@ -58,7 +58,7 @@ func (c *reclaim) tick(d *directory.Directory) {
 		return
 	}
 	for g, q := range r.requests {
-		if fact := d.SlotsOf(wire.GroupID(g)); q != nil && fact.Removed {
+		if fact := d.SlotsOf(wire.ShardID(g)); q != nil && fact.Removed {
 			c.Others.Stop(q)
 			r.claims[g], r.requests[g] = move.Claim{Fact: fact}, nil
 		}
@@ -66,8 +66,8 @@ func (c *reclaim) tick(d *directory.Directory) {
 	switch {
 	case r.awaited() >= 0:
 	case c.agree():
-		own := r.claims.Decide(c.State.Group(), d.SlotsOf)
-		own.Version, own.Surveys = r.claims[c.State.Group()].Fact.Version, c.before.surveys
+		own := r.claims.Decide(c.State.Shard(), d.SlotsOf)
+		own.Version, own.Surveys = r.claims[c.State.Shard()].Fact.Version, c.before.surveys
 		c.round, c.before = surveyRound{}, surveyRound{}
 		c.propose(wire.KindOwn, move.OwnBody.Append(nil, &own), c.wake)
 	default:
@@ -81,12 +81,12 @@ func (c *reclaim) ask(d *directory.Directory) {
 	if c.fence == 0 {
 		c.fence = c.State.Applied()
 	}
-	for g := range wire.GroupID(len(r.claims)) {
-		if g == c.State.Group() {
+	for g := range wire.ShardID(len(r.claims)) {
+		if g == c.State.Shard() {
 			r.claims[g] = c.claim(d)
 			continue
 		}
-		question := move.Survey{From: c.State.Group(), Of: g, Fence: c.fence, Nonce: r.nonce}
+		question := move.Survey{From: c.State.Shard(), Of: g, Fence: c.fence, Nonce: r.nonce}
 		r.requests[g] = c.Others.Ask(c.at.Now, g, wire.KindSurvey, move.SurveyBody.Append(nil, &question))
 	}
 }
@@ -100,7 +100,7 @@ func (c *reclaim) agree() bool {
 	}
 	for g := range claims {
 		now := &claims[g]
-		if !c.before.claims[g].Same(now) || int(now.Shards) > len(claims) || now.Unsure && g < int(c.State.Group()) {
+		if !c.before.claims[g].Same(now) || int(now.Shards) > len(claims) || now.Unsure && g < int(c.State.Shard()) {
 			return false
 		}
 	}
@@ -112,7 +112,7 @@ func (c *reclaim) claim(d *directory.Directory) move.Claim {
 	state, o := c.State, c.State.Ownership()
 	c.check(d)
 	claim := move.Claim{
-		Fact: o.Fact(state.Group()), Unsure: c.doubts, HasKeys: state.Store().Stats().Keys > 0,
+		Fact: o.Fact(state.Shard()), Unsure: c.doubts, HasKeys: state.Store().Stats().Keys > 0,
 		Op: state.Applied(), Clock: state.Clock(), Shards: uint32(len(d.Shards)),
 	}
 	if o.Out.Released != 0 {
@@ -129,9 +129,9 @@ func (c *reclaim) claim(d *directory.Directory) move.Claim {
 
 // answer takes the survey of another shard, and reports whether it could read it. The answer goes
 // through the log, so no deposed leader gives one.
-func (c *reclaim) answer(from wire.Addr, asker wire.GroupID, body []byte, unable *txn.Refusal) bool {
+func (c *reclaim) answer(from wire.Addr, asker wire.ShardID, body []byte, unable *txn.Refusal) bool {
 	m := move.Survey{}
-	if move.SurveyBody.Decode(body, &m) != nil || m.From != asker || m.Of != c.State.Group() {
+	if move.SurveyBody.Decode(body, &m) != nil || m.From != asker || m.Of != c.State.Shard() {
 		return false
 	}
 	reply := move.SurveyReply{Nonce: m.Nonce}
@@ -153,13 +153,13 @@ func (c *reclaim) receive(from route.Target, body []byte) bool {
 	switch {
 	case move.SurveyReplyBody.Decode(body, &m) != nil:
 		return false
-	case m.Nonce != r.nonce || int(from.Group) >= len(r.requests) || r.requests[from.Group] == nil: // a late answer
+	case m.Nonce != r.nonce || int(from.Shard) >= len(r.requests) || r.requests[from.Shard] == nil: // a late answer
 	case m.Reason != 0:
-		c.Others.Repeat(c.at.Now, r.requests[from.Group], from, m.Reason, m.View)
+		c.Others.Repeat(c.at.Now, r.requests[from.Shard], from, m.Reason, m.View)
 	default:
-		r.requests[from.Group].Answered(c.at.Now, from.Replica)
-		c.Others.Stop(r.requests[from.Group])
-		r.claims[from.Group], r.requests[from.Group] = m.Claim, nil
+		r.requests[from.Shard].Answered(c.at.Now, from.Replica)
+		c.Others.Stop(r.requests[from.Shard])
+		r.claims[from.Shard], r.requests[from.Shard] = m.Claim, nil
 	}
 	return true
 }

@@ -33,7 +33,7 @@ type source struct {
 	// restUntil is when the next batch may leave, or the next move begin.
 	restUntil wire.Time
 	// lastTarget is that of the last move. maxSlots, unless 0, bounds the next one.
-	lastTarget wire.GroupID
+	lastTarget wire.ShardID
 	maxSlots   int
 	waits      string
 	counts     slots.Progress
@@ -103,13 +103,13 @@ func (s *source) tick(d *directory.Directory) {
 // begin offers slots to the next shard that is to get some and can take them. A change of members
 // comes first, because a new leader would begin the copy again.
 func (s *source) begin(d *directory.Directory) {
-	self := s.State.Group()
-	ready := func(g wire.GroupID) bool {
+	self := s.State.Shard()
+	ready := func(g wire.ShardID) bool {
 		return d.Shard(g).Served && directory.SameMembers(d.Shard(g).Members, d.Wanted(g))
 	}
 	waits := ""
 	for i := range len(d.Plan.Slots) {
-		g := wire.GroupID((int(cmp.Or(s.lastTarget, self)) + 1 + i) % len(d.Plan.Slots))
+		g := wire.ShardID((int(cmp.Or(s.lastTarget, self)) + 1 + i) % len(d.Plan.Slots))
 		switch set := s.State.Ownership().Slots.Intersect(d.WantedSlots(g)); {
 		case g == self || len(set) == 0:
 		case s.at.Now < s.restUntil:
@@ -208,7 +208,7 @@ func (s *source) mayRelease(out *move.Outgoing) bool {
 func (s *source) load(out *move.Outgoing) move.Load {
 	state := s.State
 	return move.Load{
-		Source: state.Group(), Target: out.Target, Move: out.Number, Attempt: out.Attempt, Number: s.attempt.batches, Slots: out.Slots,
+		Source: state.Shard(), Target: out.Target, Move: out.Number, Attempt: out.Attempt, Number: s.attempt.batches, Slots: out.Slots,
 		Released: out.Released, Time: cmp.Or(out.Time, state.Clock()), Watched: state.History().Watched(), Gate: participant.GateOf(state),
 	}
 }
@@ -240,13 +240,13 @@ func (s *source) receive(from route.Target, body []byte) bool {
 	}
 	a := &s.attempt
 	switch {
-	case a.request == nil || from.Group != a.request.Group.ID || m.Attempt != a.op || m.Number != a.batches: // a late answer
+	case a.request == nil || from.Shard != a.request.Shard.ID || m.Attempt != a.op || m.Number != a.batches: // a late answer
 	case m.Reason != 0:
 		s.Others.Repeat(s.at.Now, a.request, from, m.Reason, m.View)
 	case m.Verdict == move.Busy || m.Verdict == move.Full:
 		a.request.Answered(s.at.Now, from.Replica)
 		s.Others.Postpone(s.at.Now, a.request, times.BusyPause)
-		a.reply, s.waits = m, fmt.Sprintf("shard %d %s", from.Group, m.Detail)
+		a.reply, s.waits = m, fmt.Sprintf("shard %d %s", from.Shard, m.Detail)
 	default:
 		a.request.Answered(s.at.Now, from.Replica)
 		s.Others.Stop(a.request)
@@ -300,7 +300,7 @@ func (s *source) cancel(out *move.Outgoing) {
 	}
 	s.stop()
 	m.Cancelled = true
-	s.Others.TellLeader(s.Others.Group(out.Target), wire.KindLoad, move.LoadBody.Append(nil, &m))
+	s.Others.TellLeader(s.Others.Shard(out.Target), wire.KindLoad, move.LoadBody.Append(nil, &m))
 	s.counts.Cancelled++
 	s.proposeStep(move.Step{Action: move.Cancel, Attempt: out.Attempt}, s.wake)
 }
@@ -319,7 +319,7 @@ func (s *source) finish(out *move.Outgoing, op wire.Op, time txn.Timestamp) {
 
 // targetRemoved ends a released move whose target cannot be asked any more.
 func (s *source) targetRemoved(out *move.Outgoing, target slots.Fact) {
-	if target.Took(s.State.Group(), out.Number) {
+	if target.Took(s.State.Shard(), out.Number) {
 		s.finish(out, math.MaxUint64, txn.Timestamp(target.Changed))
 		return
 	}
@@ -330,7 +330,7 @@ func (s *source) targetRemoved(out *move.Outgoing, target slots.Fact) {
 // waitsFor says what keeps the source from going on.
 func (s *source) waitsFor(now wire.Time) string {
 	if a := &s.attempt; a.request != nil && a.reply.Verdict == 0 && now.Sub(a.request.Begun()) > times.IdleLook {
-		return fmt.Sprintf("shard %d does not answer", a.request.Group.ID)
+		return fmt.Sprintf("shard %d does not answer", a.request.Shard.ID)
 	}
 	return s.waits
 }

@@ -38,9 +38,9 @@ func (t *target) tick() {
 }
 
 // receive takes a batch, and reports whether it could read it.
-func (t *target) receive(from wire.Addr, source wire.GroupID, body []byte, unable *txn.Refusal) bool {
+func (t *target) receive(from wire.Addr, source wire.ShardID, body []byte, unable *txn.Refusal) bool {
 	m := new(move.Load)
-	if move.LoadBody.DecodeShared(body, m) != nil || m.Source != source || m.Check(t.State.Group()) != nil {
+	if move.LoadBody.DecodeShared(body, m) != nil || m.Source != source || m.Check(t.State.Shard()) != nil {
 		return false
 	}
 	hasKeys := len(m.Keys) > 0

@@ -38,13 +38,13 @@ func (r *Recovery) decidePrepared(now wire.Time, q *inquiry, vote *participant.R
 		a := &q.asked[i]
 		switch a.status {
 		case txn.StatusYes:
-			commit.Time, commit.Because = max(commit.Time, a.time), a.Group
+			commit.Time, commit.Because = max(commit.Time, a.time), a.Shard
 			lost = lost || a.standing == twopc.Doubtful
 		case txn.StatusCommitted:
-			r.settle(q, &twopc.Settle{ID: q.id, Commit: true, Time: a.time, Because: a.Group, Frozen: q.frozen})
+			r.settle(q, &twopc.Settle{ID: q.id, Commit: true, Time: a.time, Because: a.Shard, Frozen: q.frozen})
 			return
 		case txn.StatusNo, txn.StatusRefused, txn.StatusAborted, txn.StatusNone:
-			r.settle(q, &twopc.Settle{ID: q.id, Because: a.Group, Frozen: q.frozen})
+			r.settle(q, &twopc.Settle{ID: q.id, Because: a.Shard, Frozen: q.frozen})
 			return
 		case txn.StatusLost:
 			lost = true
@@ -58,7 +58,7 @@ func (r *Recovery) decidePrepared(now wire.Time, q *inquiry, vote *participant.R
 	switch {
 	case waiting:
 	case lost && q.frozen:
-		r.settle(q, &twopc.Settle{ID: q.id, Because: r.shard.State.Group(), Frozen: true})
+		r.settle(q, &twopc.Settle{ID: q.id, Because: r.shard.State.Shard(), Frozen: true})
 	case lost:
 		r.conclude(q, wire.KindResolve, twopc.ResolveBody.Append(nil, &twopc.Resolve{ID: q.id, Freeze: true}))
 	case r.bind(now, q, vote):

@@ -48,7 +48,7 @@ type Recovery struct {
 	// inquiries are in the order in which they began. Invariant: at most MaxInquiries.
 	inquiries []*inquiry
 	byID      map[txn.ID]*inquiry
-	// undecidable are the prepared transactions in which a group takes part that has lost its data.
+	// undecidable are the prepared transactions in which a shard takes part that has lost its data.
 	// They are settled when all others have answered.
 	undecidable map[txn.ID]bool
 	// awaited are in the order of their ops, see standing.go.
@@ -241,7 +241,7 @@ func (r *Recovery) inquire(now wire.Time, q *inquiry, members []twopc.Member) {
 	own, _ := r.shard.State.Find(q.id)
 	q.asked = make([]asked, 0, len(members))
 	for _, m := range members {
-		if m.Group == r.shard.State.Group() {
+		if m.Shard == r.shard.State.Shard() {
 			continue
 		}
 		a := asked{Member: m}
@@ -253,18 +253,18 @@ func (r *Recovery) inquire(now wire.Time, q *inquiry, members []twopc.Member) {
 
 // ask sends the question of an inquiry to one participant.
 func (r *Recovery) ask(now wire.Time, q *inquiry, a *asked, own *participant.Record) {
-	question := twopc.Inquiry{Of: a.Group, Generation: a.Generation, Session: a.Session, ID: q.id, Freeze: q.frozen, Credential: own.Credential}
+	question := twopc.Inquiry{Of: a.Shard, Generation: a.Generation, Session: a.Session, ID: q.id, Freeze: q.frozen, Credential: own.Credential}
 	question.Bind = a.binds
-	a.request = r.shard.Others.Ask(now, a.Group, wire.KindInquiry, twopc.InquiryBody.Append(nil, &question))
+	a.request = r.shard.Others.Ask(now, a.Shard, wire.KindInquiry, twopc.InquiryBody.Append(nil, &question))
 }
 
-// Answered takes the answer of another group's replica to an inquiry.
+// Answered takes the answer of another shard's replica to an inquiry.
 func (r *Recovery) Answered(now wire.Time, from route.Target, f *twopc.InquiryReply) duty.List {
 	q := r.byID[f.ID]
 	if q == nil {
 		return nil // it is settled
 	}
-	i := slices.IndexFunc(q.asked, func(a asked) bool { return a.Group == from.Group })
+	i := slices.IndexFunc(q.asked, func(a asked) bool { return a.Shard == from.Shard })
 	if i < 0 || q.asked[i].request == nil {
 		return nil // it has answered already
 	}
@@ -372,11 +372,11 @@ func (r *Recovery) Applied(now wire.Time, result *participant.Result) duty.List 
 }
 
 // AnswerForRemoved lets each removed shard answer "none" to the inquiries that wait for it.
-func (r *Recovery) AnswerForRemoved(now wire.Time, removed func(wire.GroupID) bool) duty.List {
+func (r *Recovery) AnswerForRemoved(now wire.Time, removed func(wire.ShardID) bool) duty.List {
 	var answered []*inquiry
 	for _, q := range r.inquiries {
 		for i := range q.asked {
-			if a := &q.asked[i]; a.request != nil && removed(a.Group) {
+			if a := &q.asked[i]; a.request != nil && removed(a.Shard) {
 				r.shard.Others.Stop(a.request)
 				a.request, a.status, answered = nil, txn.StatusNone, append(answered, q)
 			}

@@ -62,7 +62,7 @@ func (r *Recovery) noteWithdrawn(now wire.Time, id txn.ID) {
 // endWithdrawn releases the locks of a transaction if its withdrawal is on disk.
 func (r *Recovery) endWithdrawn(id txn.ID) {
 	if op := r.debts.holders[id].withdrawnAt; op != 0 && r.shard.Disk.Covers(op) {
-		r.duties.Propose(wire.KindSettle, twopc.SettleBody.Append(nil, &twopc.Settle{ID: id, Because: r.shard.State.Group()}))
+		r.duties.Propose(wire.KindSettle, twopc.SettleBody.Append(nil, &twopc.Settle{ID: id, Because: r.shard.State.Shard()}))
 	}
 }
 

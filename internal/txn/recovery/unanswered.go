@@ -21,7 +21,7 @@ func (r *Recovery) Unanswered(now wire.Time) string {
 	for _, q := range r.inquiries {
 		for i := range q.asked {
 			if a := &q.asked[i]; a.request != nil && q.prepared && now.Sub(q.since) >= times.DoubtTime {
-				shards = append(shards, a.Group.String())
+				shards = append(shards, a.Shard.String())
 			}
 		}
 	}
@@ -31,12 +31,12 @@ func (r *Recovery) Unanswered(now wire.Time) string {
 
 // Stranded returns a shard that does not answer, and for which a transaction waits that has locked
 // a key. It returns false if there is none, or if nobody has been asked yet.
-func (r *Recovery) Stranded(now wire.Time, key []byte) (wire.GroupID, bool) {
+func (r *Recovery) Stranded(now wire.Time, key []byte) (wire.ShardID, bool) {
 	if len(r.inquiries) == 0 {
 		return 0, false
 	}
 	for _, g := range r.partners(key) {
-		if _, stalled := r.shard.Others.StalledCommands(now, r.shard.Others.Group(g), times.PromptRecovery); stalled {
+		if _, stalled := r.shard.Others.StalledCommands(now, r.shard.Others.Shard(g), times.PromptRecovery); stalled {
 			return g, true
 		}
 	}
@@ -50,30 +50,30 @@ func (r *Recovery) Stranded(now wire.Time, key []byte) (wire.GroupID, bool) {
 
 // awaitsDisks returns a participant whose answer has waited for its disks for too long. q may be
 // nil.
-func (q *inquiry) awaitsDisks(now wire.Time) (wire.GroupID, bool) {
+func (q *inquiry) awaitsDisks(now wire.Time) (wire.ShardID, bool) {
 	if q == nil {
 		return 0, false
 	}
 	for _, a := range q.asked {
 		if req := a.request; req != nil && req.Cause.Reason == txn.ReasonWaited && now.Sub(req.Begun()) >= times.PromptRecovery {
-			return a.Group, true
+			return a.Shard, true
 		}
 	}
 	return 0, false
 }
 
 // partners returns the other participants of the transactions that have locked a key.
-func (r *Recovery) partners(key []byte) (groups []wire.GroupID) {
+func (r *Recovery) partners(key []byte) (shards []wire.ShardID) {
 	for _, id := range (participant.Locks{Reader: r.shard.State}).Holders(key) {
 		vote, _ := r.shard.State.Find(id)
 		for _, m := range vote.Members {
-			if m.Group != r.shard.State.Group() && vote.Standing != twopc.Withdrawn {
-				groups = append(groups, m.Group)
+			if m.Shard != r.shard.State.Shard() && vote.Standing != twopc.Withdrawn {
+				shards = append(shards, m.Shard)
 			}
 		}
 	}
-	slices.Sort(groups)
-	return slices.Compact(groups)
+	slices.Sort(shards)
+	return slices.Compact(shards)
 }
 
 // ExplainLock returns what a request is told that waits for a key.
@@ -82,10 +82,10 @@ func (r *Recovery) ExplainLock(now wire.Time, key []byte) *txn.Refusal {
 		return &txn.Refusal{Reason: txn.ReasonStranded, Shard: uint32(g)}
 	}
 	why := &txn.Refusal{Reason: txn.ReasonLocked}
-	if groups := r.partners(key); len(groups) > 0 {
-		names := make([]string, min(len(groups), maxNamed))
+	if shards := r.partners(key); len(shards) > 0 {
+		names := make([]string, min(len(shards), maxNamed))
 		for i := range names {
-			names[i] = fmt.Sprint("shard ", uint32(groups[i]))
+			names[i] = fmt.Sprint("shard ", uint32(shards[i]))
 		}
 		why.Detail = "its transaction also needs " + strings.Join(names, ", ")
 	}

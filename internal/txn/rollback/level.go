@@ -32,21 +32,21 @@ type LevelPoll struct {
 
 // polled is a shard that has not reported the level yet.
 type polled struct {
-	group   wire.GroupID
+	shard   wire.ShardID
 	request *route.Request
 	heard   wire.Time // when its leader has last answered, or the poll has begun
 }
 
 // Begin asks the other shards. A shard that has no part in a transaction over several shards asks
 // nobody, because it has nothing to roll back. That is true of every new shard.
-func (p *LevelPoll) Begin(now wire.Time, replicas func(wire.GroupID) int) {
+func (p *LevelPoll) Begin(now wire.Time, replicas func(wire.ShardID) int) {
 	state := p.Shard.State
 	if state.Level() >= feature.Whole || !state.SharesTransactions() {
 		return
 	}
 	p.patience = patienceFor(state.Memory(), int64(state.Shards()))
-	for g := range wire.GroupID(state.Shards()) {
-		if g != state.Group() && replicas(g) > 0 {
+	for g := range wire.ShardID(state.Shards()) {
+		if g != state.Shard() && replicas(g) > 0 {
 			question := twopc.RollbackInquiry{Of: g, Generation: state.Generation(), Round: LevelRound}
 			request := p.Shard.Others.Ask(now, g, wire.KindRollbackInquiry, twopc.RollbackInquiryBody.Append(nil, &question))
 			p.awaited = append(p.awaited, polled{g, request, now})
@@ -64,11 +64,11 @@ func (p *LevelPoll) Limit(wanted wire.Level) wire.Level {
 }
 
 // Awaited returns the shards for which the poll waits.
-func (p *LevelPoll) Awaited() (groups []wire.GroupID) {
+func (p *LevelPoll) Awaited() (shards []wire.ShardID) {
 	for _, o := range p.awaited {
-		groups = append(groups, o.group)
+		shards = append(shards, o.shard)
 	}
-	return groups
+	return shards
 }
 
 // Tick repeats the questions, and gives up the shards that have been silent for too long.
@@ -83,7 +83,7 @@ func (p *LevelPoll) Tick(now wire.Time) {
 
 // Answered takes an answer to the poll.
 func (p *LevelPoll) Answered(now wire.Time, from route.Target, m *twopc.RollbackReply) {
-	i := slices.IndexFunc(p.awaited, func(o polled) bool { return o.group == from.Group })
+	i := slices.IndexFunc(p.awaited, func(o polled) bool { return o.shard == from.Shard })
 	switch {
 	case i < 0: // a late answer
 	case m.Reason == txn.ReasonDataLoss:

@@ -59,7 +59,7 @@ type Search struct {
 
 // peer is another shard, and what it has answered.
 type peer struct {
-	group   wire.GroupID
+	shard   wire.ShardID
 	request *route.Request // nil if it has answered in this round
 	// generation and losses are known when it has answered once.
 	generation wire.Generation
@@ -87,12 +87,12 @@ func commitsInDoubt(state *participant.Reader) []participant.RecentCommit {
 
 // Begin asks the other shards of the bootstrap. A shard without commits in doubt has nothing to
 // roll back, whatever they have lost.
-func (b *Search) Begin(now wire.Time, replicas func(wire.GroupID) int) {
+func (b *Search) Begin(now wire.Time, replicas func(wire.ShardID) int) {
 	patience := patienceFor(b.Shard.State.Memory(), int64(b.Shard.State.Shards()))
 	*b = Search{Shard: b.Shard, until: now.Add(patience), patience: patience, commits: commitsInDoubt(b.Shard.State), cuts: []txn.Timestamp{twopc.Never}}
-	for g := range wire.GroupID(b.Shard.State.Shards()) {
-		if g != b.Shard.State.Group() && len(b.commits) > 0 && replicas(g) > 0 {
-			b.others = append(b.others, peer{group: g, cut: twopc.Never})
+	for g := range wire.ShardID(b.Shard.State.Shards()) {
+		if g != b.Shard.State.Shard() && len(b.commits) > 0 && replicas(g) > 0 {
+			b.others = append(b.others, peer{shard: g, cut: twopc.Never})
 		}
 	}
 	b.askForCuts(now)
@@ -104,8 +104,8 @@ func (b *Search) askForCuts(now wire.Time) {
 	for i := range b.others {
 		p := &b.others[i]
 		p.before = p.cut
-		question := twopc.RollbackInquiry{Of: p.group, Generation: b.Shard.State.Generation(), Round: b.round()}
-		p.request = &route.Request{Kind: wire.KindRollbackInquiry, Group: sender.Group(p.group), Body: twopc.RollbackInquiryBody.Append(nil, &question)}
+		question := twopc.RollbackInquiry{Of: p.shard, Generation: b.Shard.State.Generation(), Round: b.round()}
+		p.request = &route.Request{Kind: wire.KindRollbackInquiry, Shard: sender.Shard(p.shard), Body: twopc.RollbackInquiryBody.Append(nil, &question)}
 		sender.Send(now, p.request)
 	}
 }
@@ -117,13 +117,13 @@ func (b *Search) round() uint32 { return uint32(len(b.cuts) - 1) }
 func (b *Search) Began() wire.Time { return b.until.Add(-b.patience) }
 
 // Awaited returns the shards that have not answered in this round.
-func (b *Search) Awaited() (groups []wire.GroupID) {
+func (b *Search) Awaited() (shards []wire.ShardID) {
 	for i := range b.others {
 		if b.others[i].request != nil {
-			groups = append(groups, b.others[i].group)
+			shards = append(shards, b.others[i].shard)
 		}
 	}
-	return groups
+	return shards
 }
 
 // Tick repeats questions, ends rounds, and proposes the result.
@@ -176,7 +176,7 @@ func (b *Search) endRound(now wire.Time) {
 // lacks reports whether a transaction took part in the shard and is not there any more. It is there
 // if the shard has not lost data since.
 func (p *peer) lacks(c *participant.RecentCommit) bool {
-	i := slices.IndexFunc(c.Members, func(m twopc.Member) bool { return m.Group == p.group })
+	i := slices.IndexFunc(c.Members, func(m twopc.Member) bool { return m.Shard == p.shard })
 	return i >= 0 && slices.ContainsFunc(p.losses, func(l loss) bool { return c.Members[i].Generation < l.Generation && l.took(c) })
 }
 
@@ -220,7 +220,7 @@ func (b *Search) countSplit() (n uint64) {
 
 // keeps reports whether a transaction took part in the shard, which has not lost data since.
 func (p *peer) keeps(c *participant.RecentCommit) bool {
-	return slices.ContainsFunc(c.Members, func(m twopc.Member) bool { return m.Group == p.group && m.Generation == p.generation })
+	return slices.ContainsFunc(c.Members, func(m twopc.Member) bool { return m.Shard == p.shard && m.Generation == p.generation })
 }
 
 // Answer answers the question of another shard to the leader of a view.
@@ -264,7 +264,7 @@ func (b *Search) losses(withPrepared bool) (all []twopc.Loss) {
 
 // Answered takes the answer of another shard.
 func (b *Search) Answered(now wire.Time, from route.Target, m *twopc.RollbackReply) {
-	i := slices.IndexFunc(b.others, func(p peer) bool { return p.group == from.Group })
+	i := slices.IndexFunc(b.others, func(p peer) bool { return p.shard == from.Shard })
 	if i < 0 || b.others[i].request == nil || m.Asked != b.Shard.State.Generation() || m.Round != b.round() {
 		return // a late answer
 	}

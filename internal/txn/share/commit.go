@@ -47,7 +47,7 @@ func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
 	k := c.newCall(now, token)
 	k.commits, k.work = true, work
 	if !c.apart && c.mergeable(k) && !c.load.contended() {
-		if c.MayMerge(now, k.groups, &k.work) {
+		if c.MayMerge(now, k.shards, &k.work) {
 			c.enqueue(&c.commits, k)
 			return
 		}
@@ -71,9 +71,9 @@ func (c *Coordinator) mergeable(k *call) bool {
 	add := func(key []byte, size int) {
 		g, ok := k.layout.Of(key)
 		owned = owned && ok
-		i, found := slices.BinarySearch(k.groups, g)
+		i, found := slices.BinarySearch(k.shards, g)
 		if !found {
-			k.groups, k.bytes = slices.Insert(k.groups, i, g), slices.Insert(k.bytes, i, 0)
+			k.shards, k.bytes = slices.Insert(k.shards, i, g), slices.Insert(k.bytes, i, 0)
 		}
 		k.bytes[i] += size
 	}
@@ -116,11 +116,11 @@ func (k *call) writes(key []byte) bool {
 // The log entry of small ones must fit into a packet, so that the kernels of followers store it on
 // every device. Those of which no two fit share a train.
 func (c *Coordinator) requestRoom(k *call) int {
-	overhead := requestOverhead + len(k.groups)*participantOverhead
+	overhead := requestOverhead + len(k.shards)*participantOverhead
 	if c.cfg.Credential != 0 {
 		overhead += credentialOverhead
 	}
-	if len(k.groups) > 1 {
+	if len(k.shards) > 1 {
 		overhead += withdrawalOverhead
 	}
 	if room := min(c.datagramBytes(), maxMergedBytes) - overhead; 2*slices.Max(k.bytes) <= room || !c.usesTrains() {
@@ -186,7 +186,7 @@ func (m *merger) claimKeys(k *call) bool {
 func (c *Coordinator) commitBatch(k *call, limit int) *batch {
 	m, room := &c.merger, c.requestRoom(k)
 	for _, b := range slices.Backward(m.open) {
-		if !slices.Equal(b.groups, k.groups) {
+		if !slices.Equal(b.shards, k.shards) {
 			continue
 		}
 		if b.room != room {
@@ -205,7 +205,7 @@ func (c *Coordinator) commitBatch(k *call, limit int) *batch {
 		return b
 	}
 	b := c.pool.getBatch()
-	b.commits, b.groups, b.bytes = true, append(b.groups, k.groups...), append(b.bytes, k.bytes...)
+	b.commits, b.shards, b.bytes = true, append(b.shards, k.shards...), append(b.bytes, k.bytes...)
 	b.room, m.open = room, append(m.open, b)
 	return b
 }
@@ -222,7 +222,7 @@ func (c *Coordinator) sendMerged(now wire.Time, b *batch) {
 	if adds && !c.MayMergeSums(now, &first.work) {
 		single = true
 	}
-	if single || !c.hasRoomFor(now, first) || !c.MayMerge(now, b.groups, &first.work) {
+	if single || !c.hasRoomFor(now, first) || !c.MayMerge(now, b.shards, &first.work) {
 		for _, member := range b.members {
 			member.call.batches, member.call.sent = member.call.batches[:0], now
 			c.separate(member.call)
@@ -307,11 +307,11 @@ func (c *Coordinator) retry(k *call, done *coordinator.Completion) {
 		k.cause = coordinator.Cause{}
 	}
 	switch {
-	case named && reads && len(k.groups) > 1:
+	case named && reads && len(k.shards) > 1:
 		c.complete(k, done)
 		return
 	case k.cancelled:
-		c.complete(k, &coordinator.Completion{Result: coordinator.ResultCancelled, Group: k.cause.Group, Cause: k.cause})
+		c.complete(k, &coordinator.Completion{Result: coordinator.ResultCancelled, Shard: k.cause.Group, Cause: k.cause})
 		return
 	}
 	c.stats.Resent++

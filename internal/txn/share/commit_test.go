@@ -63,7 +63,7 @@ func participantsMustBeTheSame() {
 	c, p := start()
 	blocked := p.put("v", c.key(0, "a"), c.key(2, "a"))
 	free := []uint64{p.put("v", c.pair("b")...), p.put("v", c.key(0, "c")), p.put("v", c.pair("d")...)}
-	p.deliver(func(m coordinator.Outgoing) bool { return m.To.Group != 2 })
+	p.deliver(func(m coordinator.Outgoing) bool { return m.To.Shard != 2 })
 	p.expect(coordinator.ResultCommitted, free...)
 	p.expect(0, blocked)
 }
@@ -172,11 +172,11 @@ func partsLearnOfAShardThatIsGone() {
 		if !lost {
 			p.Cancel(c.now, token)
 			p.turn()
-			expect(p.done[token].Cause.Silent && p.done[token].Group == 1, "the result is %+v", p.done[token])
+			expect(p.done[token].Cause.Silent && p.done[token].Shard == 1, "the result is %+v", p.done[token])
 			continue
 		}
 		refusal := txn.Refusal{Kind: wire.KindAbort, ID: p.calls.Get(token).failed[0], Reason: txn.ReasonDataLoss}
-		p.Step(c.now, coordinator.Target{Group: 1}, wire.KindRefusal, txn.RefusalBody.Append(nil, &refusal))
+		p.Step(c.now, coordinator.Target{Shard: 1}, wire.KindRefusal, txn.RefusalBody.Append(nil, &refusal))
 		p.turn()
 		expect(p.calls.Get(token) == nil || p.calls.Get(token).state != lone, "the part waits for a shard that has lost its data")
 	}

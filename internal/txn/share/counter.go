@@ -161,5 +161,5 @@ func (c *Coordinator) endCounted(b *batch, all *coordinator.Completion) {
 // sendBack completes a call that has had no effect. Its caller sends it again, alone.
 func (c *Coordinator) sendBack(k *call) {
 	g, _ := k.layout.Of([]byte(k.counter.key))
-	c.complete(k, &coordinator.Completion{Result: coordinator.ResultConflict, Blocked: true, Key: []byte(k.counter.key), Group: g})
+	c.complete(k, &coordinator.Completion{Result: coordinator.ResultConflict, Blocked: true, Key: []byte(k.counter.key), Shard: g})
 }

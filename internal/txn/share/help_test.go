@@ -50,10 +50,10 @@ type testShard struct {
 
 func newCluster() *cluster {
 	c := &cluster{now: wire.Time(wire.Second), keys: topology.NewMap(testShards)}
-	for g := range wire.GroupID(testShards) {
-		state := participant.New(participant.Config{Group: g, Map: c.keys})
+	for g := range wire.ShardID(testShards) {
+		state := participant.New(participant.Config{Shard: g, Map: c.keys})
 		state.Apply(1, 1, [][]byte{participant.Encode(wire.KindLevel, twopc.LevelBody.Append(nil, &twopc.Level{To: feature.Newest}))}, nil)
-		s := &testShard{Leader: leader.New(&state.Reader, leader.Config{Replicas: func(wire.GroupID) int { return 1 }}), state: state}
+		s := &testShard{Leader: leader.New(&state.Reader, leader.Config{Replicas: func(wire.ShardID) int { return 1 }}), state: state}
 		s.Lead(c.now, 0)
 		c.shards = append(c.shards, s)
 	}
@@ -74,7 +74,7 @@ func (c *cluster) value(key string) string {
 }
 
 // work lets a shard do what is due, and delivers its answers.
-func (c *cluster) work(g wire.GroupID) {
+func (c *cluster) work(g wire.ShardID) {
 	s := c.shards[g]
 	s.SetTime(c.now, txn.Timestamp(c.now))
 	s.Tick(c.now)
@@ -83,7 +83,7 @@ func (c *cluster) work(g wire.GroupID) {
 		c.asked[g] = append(c.asked[g], r.Ask...)
 		for _, m := range r.Replies {
 			if m.Kind == wire.KindInquiryReply {
-				c.shards[m.To.Port()].InquiryReply(c.now, coordinator.Target{Group: g}, m.Body)
+				c.shards[m.To.Port()].InquiryReply(c.now, coordinator.Target{Shard: g}, m.Body)
 				continue
 			}
 			if reply := new(txn.ReadReply); m.Kind == wire.KindReadReply && s.edit != nil {
@@ -91,7 +91,7 @@ func (c *cluster) work(g wire.GroupID) {
 				s.edit(reply)
 				m.Body = txn.ReadReplyBody.Append(nil, reply)
 			}
-			c.clients[m.To.Port()].Step(c.now, coordinator.Target{Group: g}, m.Kind, m.Body)
+			c.clients[m.To.Port()].Step(c.now, coordinator.Target{Shard: g}, m.Kind, m.Body)
 		}
 		s.Confirmed(r.Confirm.Number)
 		if len(r.Propose) > 0 {
@@ -106,11 +106,11 @@ func (c *cluster) work(g wire.GroupID) {
 func (c *cluster) recoverTransactions() {
 	for range 100 {
 		c.now = c.now.Add(100 * wire.Millisecond)
-		for g := range wire.GroupID(testShards) {
+		for g := range wire.ShardID(testShards) {
 			c.work(g)
 			for _, m := range c.asked[g] {
-				c.shards[m.To.Group].Inquiry(c.now, netip.AddrPortFrom(netip.MustParseAddr("10.0.0.2"), uint16(g)), m.Body)
-				c.work(m.To.Group)
+				c.shards[m.To.Shard].Inquiry(c.now, netip.AddrPortFrom(netip.MustParseAddr("10.0.0.2"), uint16(g)), m.Body)
+				c.work(m.To.Shard)
 			}
 			c.asked[g] = nil
 		}
@@ -121,7 +121,7 @@ func (c *cluster) recoverTransactions() {
 func (c *cluster) wait(d wire.Duration) {
 	c.now = c.now.Add(d)
 	for g := range c.shards {
-		c.work(wire.GroupID(g))
+		c.work(wire.ShardID(g))
 	}
 	for _, p := range c.clients {
 		p.turn()
@@ -142,7 +142,7 @@ type client struct {
 func (c *cluster) newClient(change ...func(*Config)) *client {
 	n := len(c.clients)
 	cfg := Config{DatagramBytes: 1400, Config: coordinator.Config{
-		Client: txn.ClientID(n + 1), Map: c.keys, Replicas: func(wire.GroupID) int { return 1 },
+		Client: txn.ClientID(n + 1), Map: c.keys, Replicas: func(wire.ShardID) int { return 1 },
 		Rand: rand.New(rand.NewPCG(1, 1)), Secret: [32]byte{1, byte(n)},
 	}}
 	for _, f := range change {
@@ -204,9 +204,9 @@ func (p *client) ready() {
 func (p *client) arrive(i int) {
 	m := p.flying[i]
 	p.flying = slices.Delete(p.flying, i, i+1)
-	s := p.cluster.shards[m.To.Group]
+	s := p.cluster.shards[m.To.Shard]
 	s.RequestFrom(p.cluster.now, p.caller(), m.Kind, m.Body)
-	p.cluster.work(m.To.Group)
+	p.cluster.work(m.To.Shard)
 }
 
 // deliver makes turns, and lets the selected requests arrive, until there are no more.
@@ -226,8 +226,8 @@ func (p *client) settle() {
 	}
 }
 
-func to(g wire.GroupID) func(coordinator.Outgoing) bool {
-	return func(m coordinator.Outgoing) bool { return m.To.Group == g }
+func to(g wire.ShardID) func(coordinator.Outgoing) bool {
+	return func(m coordinator.Outgoing) bool { return m.To.Shard == g }
 }
 
 func ofKind(kinds ...wire.Kind) func(coordinator.Outgoing) bool {

@@ -97,7 +97,7 @@ func slowCallsAreNotUnderWay() {
 	c, p := start()
 	for range 20 {
 		p.tokens++
-		p.Watch(c.now, p.tokens, []watch.Request{{Group: 2, WatchRequest: txn.WatchRequest{}}})
+		p.Watch(c.now, p.tokens, []watch.Request{{ID: 2, WatchRequest: txn.WatchRequest{}}})
 	}
 	expect(!p.Busy(c.now), "watches count as callers")
 	p.reading(20)

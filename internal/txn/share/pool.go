@@ -26,14 +26,14 @@ func (p *pool) getBatch() *batch { return take(&p.batches) }
 
 func (p *pool) putCall(k *call) {
 	clear(k.values)
-	*k = call{batches: k.batches[:0], values: k.values[:0], groups: k.groups[:0], bytes: k.bytes[:0]}
+	*k = call{batches: k.batches[:0], values: k.values[:0], shards: k.shards[:0], bytes: k.bytes[:0]}
 	if len(p.calls) < maxPooled {
 		p.calls = append(p.calls, k)
 	}
 }
 
 func (p *pool) putBatch(b *batch) {
-	*b = batch{members: b.members[:0], groups: b.groups[:0], bytes: b.bytes[:0]}
+	*b = batch{members: b.members[:0], shards: b.shards[:0], bytes: b.bytes[:0]}
 	if len(p.batches) < maxPooled {
 		p.batches = append(p.batches, b)
 	}

@@ -127,15 +127,15 @@ func (c *Coordinator) sendReads(now wire.Time) {
 }
 
 // readBatch returns a batch of this turn with room for one more key, and takes the room.
-func (c *Coordinator) readBatch(g wire.GroupID, linearizable bool, doubts *short.Doubts, bytes int) *batch {
+func (c *Coordinator) readBatch(g wire.ShardID, linearizable bool, doubts *short.Doubts, bytes int) *batch {
 	r := &c.reader
 	i := slices.IndexFunc(r.open, func(b *batch) bool {
-		return b.groups[0] == g && b.linearizable == linearizable && len(b.members) < txn.MaxSharedKeys &&
+		return b.shards[0] == g && b.linearizable == linearizable && len(b.members) < txn.MaxSharedKeys &&
 			b.doubts == doubts && b.bytes[0]+bytes <= c.answerRoom()
 	})
 	if i < 0 {
 		b := c.pool.getBatch()
-		b.groups, b.bytes, b.linearizable = append(b.groups, g), append(b.bytes, 0), linearizable
+		b.shards, b.bytes, b.linearizable = append(b.shards, g), append(b.bytes, 0), linearizable
 		b.doubts = doubts
 		i, r.open = len(r.open), append(r.open, b)
 	}
@@ -176,7 +176,7 @@ func (c *Coordinator) takeValues(k *call, b *batch, first, n int, done *coordina
 	for i := first; i < first+n; i++ {
 		v := &done.Values[i]
 		k.values[b.members[i].key] = *v
-		k.span = k.span.And(c.SpanOf(done, b.groups[0], i))
+		k.span = k.span.And(c.SpanOf(done, b.shards[0], i))
 		// Each answer shows another moment, also two of one shard. Then a value counts only if it
 		// was current when the read began.
 		if unchanged := done.Consistent || v.Found && v.At.Op <= done.Known; n < len(k.keys) && !unchanged {

@@ -18,18 +18,18 @@ var billing = rights.Record{ID: 1 << 63, Name: "billing", Rights: rights.Rights{
 func asUser(r rights.Record) func(*Config) { return func(cfg *Config) { cfg.Credential = r.ID } }
 
 // setUser stores a record at some shards.
-func (c *cluster) setUser(r rights.Record, groups ...wire.GroupID) {
+func (c *cluster) setUser(r rights.Record, shards ...wire.ShardID) {
 	body := rights.SetUserBody.Append(nil, &rights.SetUser{Records: []rights.Encoded{r.Encoded()}})
 	commands := [][]byte{participant.Encode(wire.KindSetUser, body)}
-	for _, g := range groups {
+	for _, g := range shards {
 		s := c.shards[g]
 		s.Applied(s.state.Apply(s.state.Applied()+1, txn.Timestamp(c.now), commands, s.Decoded(commands)))
 	}
 }
 
-func (c *cluster) revoke(r rights.Record, groups ...wire.GroupID) {
+func (c *cluster) revoke(r rights.Record, shards ...wire.ShardID) {
 	r.Revoked = true
-	c.setUser(r, groups...)
+	c.setUser(r, shards...)
 }
 
 // startLimited is start for a client of billing.

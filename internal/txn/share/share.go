@@ -104,7 +104,7 @@ type call struct {
 	// Of a commit:
 	commits bool
 	work    txn.Work
-	groups  []wire.GroupID // its participants, in ascending order
+	shards  []wire.ShardID // its participants, in ascending order
 	bytes   []int          // of its work at each of them
 	// failed are the merged transactions that had this one as a part. Their locks may be in its
 	// way until they are finished.
@@ -134,8 +134,8 @@ type batch struct {
 	members []member
 	left    int // members that are still there
 
-	groups []wire.GroupID // one, if it is a read
-	bytes  []int          // of its request at each group, or of the answer to a read
+	shards []wire.ShardID // one, if it is a read
+	bytes  []int          // of its request at each shard, or of the answer to a read
 	room   int            // the bound on each of those, if it commits
 
 	commits      bool
@@ -264,7 +264,7 @@ func (c *Coordinator) separate(k *call) {
 func (c *Coordinator) sendLone(now wire.Time) {
 	var refused *call // thousands can wait for the same shards
 	c.lone = slices.DeleteFunc(c.lone, func(k *call) bool {
-		if refused != nil && slices.Equal(k.groups, refused.groups) || !c.hasRoomFor(now, k) {
+		if refused != nil && slices.Equal(k.shards, refused.shards) || !c.hasRoomFor(now, k) {
 			refused = k
 			return false
 		}
@@ -276,19 +276,19 @@ func (c *Coordinator) sendLone(now wire.Time) {
 	})
 }
 
-// hasRoomFor reports whether the coordinator would take a call. A read names no groups.
+// hasRoomFor reports whether the coordinator would take a call. A read names no shards.
 func (c *Coordinator) hasRoomFor(now wire.Time, k *call) bool {
 	if !k.commits {
 		return c.HasRoom(now, coordinator.ClassRead)
 	}
-	_, ok := c.MakeRoom(now, coordinator.ClassWrite, k.groups)
+	_, ok := c.MakeRoom(now, coordinator.ClassWrite, k.shards)
 	return ok
 }
 
 // NoRoom returns why [coordinator.Coordinator.MakeRoom] has found no room.
-func (c *Coordinator) NoRoom(now wire.Time, class coordinator.Class, groups []wire.GroupID) coordinator.Cause {
-	at, _ := c.MakeRoom(now, class, groups)
-	// Unless that group is silent itself, it waits for the oldest transaction, wherever that is.
+func (c *Coordinator) NoRoom(now wire.Time, class coordinator.Class, shards []wire.ShardID) coordinator.Cause {
+	at, _ := c.MakeRoom(now, class, shards)
+	// Unless that shard is silent itself, it waits for the oldest transaction, wherever that is.
 	if cause := c.Obstacle(); cause.Group == at || cause.Silent && c.StuckAt(now, at) == 0 {
 		return cause
 	}
@@ -347,7 +347,7 @@ func (c *Coordinator) Cancel(now wire.Time, token uint64) {
 		c.Coordinator.Cancel(now, token)
 		return
 	}
-	done := coordinator.Completion{Result: coordinator.ResultCancelled, Group: k.cause.Group, Cause: k.cause}
+	done := coordinator.Completion{Result: coordinator.ResultCancelled, Shard: k.cause.Group, Cause: k.cause}
 	is := func(other *call) bool { return other == k }
 	switch {
 	case k.state == batched && k.commits:
@@ -355,22 +355,22 @@ func (c *Coordinator) Cancel(now wire.Time, token uint64) {
 		return
 	case k.state == batched: // its batches end when they are answered or overdue
 		done.Cause = c.CauseOfRead(k.batches[0].token)
-		done.Group = done.Cause.Group
+		done.Shard = done.Cause.Group
 		k.leaveBatches()
 	case k.state == lone:
 		c.lone = slices.DeleteFunc(c.lone, is)
-		if cause, down := c.Down(now, coordinator.ClassWrite, k.groups...); down {
-			done.Group, done.Cause = cause.Group, cause
+		if cause, down := c.Down(now, coordinator.ClassWrite, k.shards...); down {
+			done.Shard, done.Cause = cause.Group, cause
 		} else if k.commits && !c.hasRoomFor(now, k) {
-			done = coordinator.Completion{Result: coordinator.ResultOverloaded, Cause: c.NoRoom(now, coordinator.ClassWrite, k.groups)}
+			done = coordinator.Completion{Result: coordinator.ResultOverloaded, Cause: c.NoRoom(now, coordinator.ClassWrite, k.shards)}
 		} else if i := slices.IndexFunc(k.failed, c.IsFinishing); i >= 0 {
 			done.Cause = c.CauseOfTransaction(k.failed[i])
-			done.Group = done.Cause.Group
+			done.Shard = done.Cause.Group
 		}
 	case k.counter != nil:
 		k.counter.calls, c.due = slices.DeleteFunc(k.counter.calls, is), true
 		done.Cause = c.CauseOfRead(k.counter.token)
-		done.Group = done.Cause.Group
+		done.Shard = done.Cause.Group
 	case k.commits:
 		c.commits = slices.DeleteFunc(c.commits, is)
 	default:

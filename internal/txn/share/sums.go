@@ -25,7 +25,7 @@ func (k *call) onlyAddsTo(key []byte) bool {
 // adder is the part to which an addition belongs, and its shard.
 type adder struct {
 	part  int
-	group wire.GroupID
+	shard wire.ShardID
 }
 
 func (c *Coordinator) adders(works []txn.Work) (all []adder) {
@@ -37,7 +37,7 @@ func (c *Coordinator) adders(works []txn.Work) (all []adder) {
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b adder) int { return cmp.Compare(a.group, b.group) })
+	slices.SortStableFunc(all, func(a, b adder) int { return cmp.Compare(a.shard, b.shard) })
 	return all
 }
 

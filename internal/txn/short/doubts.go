@@ -49,7 +49,7 @@ type Doubts struct {
 
 type unconfirmed struct {
 	number    uint64
-	bit       wire.GroupID
+	bit       wire.ShardID
 	followers *Followers
 	question  uint64
 	members   Members
@@ -57,7 +57,7 @@ type unconfirmed struct {
 }
 
 // Add adds an answer for which [Followers.Confirm] should be true by some time.
-func (all *Doubts) Add(g wire.GroupID, fs *Followers, question uint64, m *Members, until wire.Time) Doubt {
+func (all *Doubts) Add(g wire.ShardID, fs *Followers, question uint64, m *Members, until wire.Time) Doubt {
 	all.answers++
 	u := unconfirmed{all.answers, g % shardBits, fs, question, *m, until}
 	all.open = append(all.open, u)

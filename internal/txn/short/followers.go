@@ -8,7 +8,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// Followers is what one client has asked the followers of one group, and what they have answered.
+// Followers is what one client has asked the followers of one shard, and what they have answered.
 type Followers struct {
 	// Tag is a random number that tells the questions from those of other processes.
 	Tag     uint64

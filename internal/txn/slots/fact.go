@@ -11,7 +11,7 @@ import (
 // Fact says which slots a shard owns. Its leader publishes it when it is on the disks of the shard.
 // It is encoded as an array. New fields go at the end.
 type Fact struct {
-	Shard wire.GroupID `json:"Shard"`
+	Shard wire.ShardID `json:"Shard"`
 	// Version is the ownership version: the op that last changed the slots, or 0.
 	Version wire.Op `json:"Version"`
 	Slots   Set     `json:"Slots"`
@@ -25,13 +25,13 @@ type Fact struct {
 
 // Source is a shard that has given slots to another, and its version after the last such move.
 type Source struct {
-	Shard   wire.GroupID `json:"Shard"`
+	Shard   wire.ShardID `json:"Shard"`
 	Version wire.Op      `json:"Version"`
 }
 
 // Took reports whether the shard has taken the slots of a move, which is named by its source and
 // its number.
-func (f *Fact) Took(source wire.GroupID, move wire.Op) bool {
+func (f *Fact) Took(source wire.ShardID, move wire.Op) bool {
 	return slices.ContainsFunc(f.Sources, func(s Source) bool { return s.Shard == source && s.Version >= move })
 }
 
@@ -39,12 +39,12 @@ func (f *Fact) Took(source wire.GroupID, move wire.Op) bool {
 // the list, so copies share it.
 type Facts []Fact
 
-func (all Facts) search(g wire.GroupID) (int, bool) {
-	return slices.BinarySearchFunc(all, g, func(f Fact, g wire.GroupID) int { return cmp.Compare(f.Shard, g) })
+func (all Facts) search(g wire.ShardID) (int, bool) {
+	return slices.BinarySearchFunc(all, g, func(f Fact, g wire.ShardID) int { return cmp.Compare(f.Shard, g) })
 }
 
 // Of returns the fact about a shard of a cluster that was founded with a map.
-func (all Facts) Of(founding topology.Map, g wire.GroupID) Fact {
+func (all Facts) Of(founding topology.Map, g wire.ShardID) Fact {
 	if i, found := all.search(g); found {
 		return all[i]
 	}
@@ -52,7 +52,7 @@ func (all Facts) Of(founding topology.Map, g wire.GroupID) Fact {
 }
 
 // Removed reports whether a shard is removed.
-func (all Facts) Removed(g wire.GroupID) bool {
+func (all Facts) Removed(g wire.ShardID) bool {
 	i, found := all.search(g)
 	return found && all[i].Removed
 }

@@ -31,7 +31,7 @@ type Layout struct {
 // NewLayout returns the layout of a cluster that has had so many shards, removed ones included.
 func NewLayout(founding topology.Map, shards int, known Facts) *Layout {
 	l := &Layout{founding: founding, owned: All()}
-	for g := range wire.GroupID(max(shards, int(founding.Shards))) {
+	for g := range wire.ShardID(max(shards, int(founding.Shards))) {
 		l.facts = append(l.facts, known.Of(founding, g))
 	}
 	if len(known) == 0 {
@@ -60,7 +60,7 @@ func (l *Layout) Founding() topology.Map { return l.founding }
 func (l *Layout) Shards() int { return len(l.facts) }
 
 // Fact returns the fact about a shard.
-func (l *Layout) Fact(g wire.GroupID) Fact {
+func (l *Layout) Fact(g wire.ShardID) Fact {
 	if int64(g) >= int64(len(l.facts)) {
 		return Fact{Shard: g}
 	}
@@ -68,7 +68,7 @@ func (l *Layout) Fact(g wire.GroupID) Fact {
 }
 
 // Version returns the ownership version of a shard.
-func (l *Layout) Version(g wire.GroupID) wire.Op {
+func (l *Layout) Version(g wire.ShardID) wire.Op {
 	if int64(g) >= int64(len(l.facts)) {
 		return 0
 	}
@@ -76,12 +76,12 @@ func (l *Layout) Version(g wire.GroupID) wire.Op {
 }
 
 // Of returns the owner of a key. It returns false if that is not known, because the key moves.
-func (l *Layout) Of(key []byte) (wire.GroupID, bool) {
+func (l *Layout) Of(key []byte) (wire.ShardID, bool) {
 	if l.owners == nil {
-		return wire.GroupID(l.founding.Of(key)), true
+		return wire.ShardID(l.founding.Of(key)), true
 	}
 	if g := l.owners[topology.SlotOf(key)]; g != nobody {
-		return wire.GroupID(g), true
+		return wire.ShardID(g), true
 	}
 	return 0, false
 }
@@ -90,12 +90,12 @@ func (l *Layout) Of(key []byte) (wire.GroupID, bool) {
 func (l *Layout) Complete() bool { return l.owned.Count() == topology.Slots }
 
 // Owners returns the shards that own some slots, in ascending order, or [ErrMoving].
-func (l *Layout) Owners(of Set) ([]wire.GroupID, error) { return l.OwnersSince(of, math.MaxInt64) }
+func (l *Layout) Owners(of Set) ([]wire.ShardID, error) { return l.OwnersSince(of, math.MaxInt64) }
 
 // OwnersSince returns the shards that may have owned some slots at a positive commit time or later,
 // in ascending order. The error is [ErrMoving] or [ErrRemoved]. With the latter it also returns the
 // shards that still exist.
-func (l *Layout) OwnersSince(of Set, time int64) (groups []wire.GroupID, err error) {
+func (l *Layout) OwnersSince(of Set, time int64) (shards []wire.ShardID, err error) {
 	if len(of.Minus(l.owned)) > 0 {
 		return nil, ErrMoving
 	}
@@ -107,10 +107,10 @@ func (l *Layout) OwnersSince(of Set, time int64) (groups []wire.GroupID, err err
 		case former && f.Removed:
 			err = ErrRemoved
 		case former || f.Slots.Overlaps(of):
-			groups = append(groups, f.Shard)
+			shards = append(shards, f.Shard)
 		}
 	}
-	return groups, err
+	return shards, err
 }
 
 // lacksSource reports whether a shard has taken slots by a move of which the source's fact knows

@@ -19,7 +19,7 @@ type Progress struct {
 	Owned, Foreign int
 	// Step is empty unless the shard gives Slots to Target. Bytes are those that have arrived.
 	Step   Step
-	Target wire.GroupID
+	Target wire.ShardID
 	Slots  Set
 	Bytes  int64
 	// Receiving: the shard is the target of a move.

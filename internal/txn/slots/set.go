@@ -43,7 +43,7 @@ func OfPrefix(prefix []byte) Set {
 }
 
 // AtFounding returns the slots that a shard gets at the founding. A later shard gets none.
-func AtFounding(m topology.Map, g wire.GroupID) Set {
+func AtFounding(m topology.Map, g wire.ShardID) Set {
 	if uint32(g) >= m.Shards {
 		return nil
 	}

@@ -37,7 +37,7 @@ func TestTheFoundingSlotsAreThoseOfTheMap(t *testing.T) {
 	for _, shards := range []uint32{1, 3, 7, 1000, topology.Slots} {
 		m := topology.NewMap(shards)
 		for i := range 50_000 {
-			if key := fmt.Append(nil, i); !AtFounding(m, wire.GroupID(m.Of(key))).HasKey(key) {
+			if key := fmt.Append(nil, i); !AtFounding(m, wire.ShardID(m.Of(key))).HasKey(key) {
 				t.Fatalf("%d shards: key %s", shards, key)
 			}
 		}
@@ -55,17 +55,17 @@ func TestOwnersOfSlotsThatLeaveAndReturn(t *testing.T) {
 		name  string
 		facts []Fact
 		time  int64
-		want  []wire.GroupID
+		want  []wire.ShardID
 		err   error
 	}{
 		{"no owner", []Fact{released}, 101, nil, ErrMoving},
 		{"two owners", []Fact{taken}, 101, nil, ErrMoving},
-		{"at the border", []Fact{released, taken}, 100, []wire.GroupID{0, 1}, nil},
-		{"after it", []Fact{released, taken}, 101, []wire.GroupID{1}, nil},
+		{"at the border", []Fact{released, taken}, 100, []wire.ShardID{0, 1}, nil},
+		{"after it", []Fact{released, taken}, 101, []wire.ShardID{1}, nil},
 		{"the way back is not known", []Fact{back}, 150, nil, ErrMoving},
-		{"old facts come late", []Fact{back, left, released, taken}, 150, []wire.GroupID{0, 1}, nil},
-		{"removed since", []Fact{back, removed}, 150, []wire.GroupID{0}, ErrRemoved},
-		{"removed before", []Fact{back, removed}, 201, []wire.GroupID{0}, nil},
+		{"old facts come late", []Fact{back, left, released, taken}, 150, []wire.ShardID{0, 1}, nil},
+		{"removed since", []Fact{back, removed}, 150, []wire.ShardID{0}, ErrRemoved},
+		{"removed before", []Fact{back, removed}, 201, []wire.ShardID{0}, nil},
 	} {
 		known, _ := Facts{}.With(c.facts...)
 		got, err := NewLayout(topology.NewMap(1), 2, known).OwnersSince(x, c.time)

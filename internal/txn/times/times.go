@@ -29,7 +29,7 @@ const (
 // change them.
 const (
 	// MaxAhead bounds how far the commit timestamp from a client may be ahead of the wall clocks of
-	// the group. See participant.MaxAhead.
+	// the shard. See participant.MaxAhead.
 	MaxAhead = txn.Timestamp(wire.Second)
 	// MaxSetBack is how much earlier than the last entry an entry can be, unless the wall clocks
 	// were set back. A leader tolerates an error of MaxAhead in each direction before it logs a
@@ -41,7 +41,7 @@ const (
 	// UsedPrecision is the precision of the time at which a session was last used. Otherwise each
 	// transaction would change the digest of its session.
 	UsedPrecision = txn.Timestamp(wire.Second)
-	// LeastStep is the smallest jump of the group's wall clocks that counts as a step. Delayed
+	// LeastStep is the smallest jump of the shard's wall clocks that counts as a step. Delayed
 	// messages cause smaller ones.
 	LeastStep = MaxAhead
 	// FreshWithin is how old an entry may be to tell a follower the present time.
@@ -106,7 +106,7 @@ const (
 	// MaxLateness bounds what one late coordinator counts for, and so how much longer recovery
 	// waits on busy machines.
 	MaxLateness = 4 * wire.Second
-	// InquiryTime is when the oldest inquiry is stopped if all places are taken, because a group
+	// InquiryTime is when the oldest inquiry is stopped if all places are taken, because a shard
 	// that is down does not answer.
 	InquiryTime = wire.Second
 	// DoubtTime is for how long a transaction may be prepared before an operator hears of it.

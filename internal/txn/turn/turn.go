@@ -112,7 +112,7 @@ func (k *Keys) Bars(work *txn.Work, locks bool) (key []byte, barred bool) {
 
 // Part is the request for a turn at one shard, and its answer.
 type Part struct {
-	Group wire.GroupID
+	Shard wire.ShardID
 	Keys
 	// Granted is false if the leader knows no turns, or if a transaction in doubt has locked a key.
 	// Otherwise Applied is the shard's last op, and Stable is cut to what the user may read.
@@ -126,7 +126,7 @@ type Request struct {
 	// began. All shards use the same order, so turns never wait for each other in a cycle.
 	Rank    uint64
 	Purpose Purpose
-	Parts   []Part // in ascending order of group
+	Parts   []Part // in ascending order of shard
 	// Length is for how long the client keeps the turn after all shards have answered.
 	Length wire.Duration
 	// Coarse bounds its lists by FewSpans.
@@ -137,24 +137,24 @@ type Request struct {
 }
 
 // At returns the part of a shard, and adds it if it is missing. It is valid until the next call.
-func (r *Request) At(g wire.GroupID) *Part {
+func (r *Request) At(g wire.ShardID) *Part {
 	i, found := r.search(g)
 	if !found {
-		r.Parts = slices.Insert(r.Parts, i, Part{Group: g})
+		r.Parts = slices.Insert(r.Parts, i, Part{Shard: g})
 	}
 	return &r.Parts[i]
 }
 
 // Find returns the part of a shard, or nil.
-func (r *Request) Find(g wire.GroupID) *Part {
+func (r *Request) Find(g wire.ShardID) *Part {
 	if i, found := r.search(g); found {
 		return &r.Parts[i]
 	}
 	return nil
 }
 
-func (r *Request) search(g wire.GroupID) (int, bool) {
-	return slices.BinarySearchFunc(r.Parts, g, func(p Part, g wire.GroupID) int { return cmp.Compare(p.Group, g) })
+func (r *Request) search(g wire.ShardID) (int, bool) {
+	return slices.BinarySearchFunc(r.Parts, g, func(p Part, g wire.ShardID) int { return cmp.Compare(p.Shard, g) })
 }
 
 // Compact makes valid [Spans] of the ranges that were appended to the parts. The ranges of a moment

@@ -145,10 +145,10 @@ func TestProblemsInWords(t *testing.T) {
 		"it raises its level": {0, []func(*Replica){leads, func(s *Replica) { s.Raise = leader.RaiseState{Raising: true, Began: now} }},
 			[]string{"feature_level passing : the shard raises its feature level to 17, and does not serve yet: most of its members must run this version"}},
 		"its raise awaits a shard": {0, []func(*Replica){leads, func(s *Replica) {
-			s.Raise = leader.RaiseState{Raising: true, Awaited: []wire.GroupID{2}, Began: now - wire.Time(2*wire.Second)}
+			s.Raise = leader.RaiseState{Raising: true, Awaited: []wire.ShardID{2}, Began: now - wire.Time(2*wire.Second)}
 		}}, []string{"feature_level failure : the shard raises its feature level to 17, and does not serve yet: it waits for shard 2; upgrade and start"}},
 		"it awaits other shards": {0, []func(*Replica){leads, func(s *Replica) {
-			s.Rollback = leader.RollbackState{Awaited: []wire.GroupID{2, 3}, Began: now - wire.Time(2*wire.Second)}
+			s.Rollback = leader.RollbackState{Awaited: []wire.ShardID{2, 3}, Began: now - wire.Time(2*wire.Second)}
 		}}, []string{"rolling_back failure : after a loss of data, the shard must know which transactions other shards have lost, and does not serve yet: no answer from shard 2, shard 3"}},
 		"its own data is old":          {0, []func(*Replica){status(paxos.Recovering), func(s *Replica) { s.Presence.Superseded = 4 }}, []string{"old_data failure : the data directory is an old copy", "recovering passing"}},
 		"another's key":                {0, []func(*Replica){leads, silent(2), rejects(2, replica.WrongKey)}, []string{"wrong_key warning c: frames from c have a wrong MAC"}},

@@ -16,7 +16,7 @@ import (
 //     that has died. It keeps an abort until the client has finished.
 //   - Any other one is blocked: it gets no new transaction, and so does not learn of the mark.
 
-// asideAt has the unfinished transactions of one group that are set aside.
+// asideAt has the unfinished transactions of one shard that are set aside.
 type asideAt struct {
 	all     []*participant // in the order of sequence numbers
 	blocked int            // those of them without keeps
@@ -31,9 +31,9 @@ func (a *asideAt) last() uint64 {
 }
 
 // setAside lets the mark pass the transactions that have taken some time, unless that would block a
-// group that is needed. It then returns the participant at that group.
-func (c *Coordinator) setAside(now wire.Time, after wire.Duration, needed func(wire.GroupID) bool) *participant {
-	blocks := func(p participant) bool { return !p.keeps && needed(p.group.id) }
+// shard that is needed. It then returns the participant at that shard.
+func (c *Coordinator) setAside(now wire.Time, after wire.Duration, needed func(wire.ShardID) bool) *participant {
+	blocks := func(p participant) bool { return !p.keeps && needed(p.shard.id) }
 	for c.launched.stuck(now, after) {
 		first := c.launched.first()
 		if i := slices.IndexFunc(first.participants, blocks); i >= 0 {
@@ -53,9 +53,9 @@ func (c *Coordinator) setAside(now wire.Time, after wire.Duration, needed func(w
 		}
 		for i := range first.participants {
 			p := &first.participants[i]
-			p.group.records--
-			if p.group.aside.all = append(p.group.aside.all, p); !p.keeps {
-				p.group.aside.blocked++
+			p.shard.records--
+			if p.shard.aside.all = append(p.shard.aside.all, p); !p.keeps {
+				p.shard.aside.blocked++
 			}
 		}
 		c.aside += c.launched.raiseMark(&c.pool)
@@ -63,9 +63,9 @@ func (c *Coordinator) setAside(now wire.Time, after wire.Duration, needed func(w
 	return nil
 }
 
-func (t *transaction) needs(g wire.GroupID) bool { return t.participant(g) != nil }
+func (t *transaction) needs(g wire.ShardID) bool { return t.participant(g) != nil }
 
-// blocker returns the latest participant that keeps new transactions from the group, or nil.
+// blocker returns the latest participant that keeps new transactions from the shard, or nil.
 func (a *asideAt) blocker() *participant {
 	if a.blocked > 0 {
 		for _, p := range slices.Backward(a.all) {
@@ -92,7 +92,7 @@ func (p *participant) stopDeferring(now wire.Time, c *Coordinator) {
 // blockedBy returns why a participant of t takes no new transaction, and false if all do.
 func (t *transaction) blockedBy() (Cause, bool) {
 	for i := range t.participants {
-		if g := t.participants[i].group; g.aside.blocked > 0 {
+		if g := t.participants[i].shard; g.aside.blocked > 0 {
 			return Cause{Group: g.id, Detail: "it has earlier transactions of this client that wait for a shard that does not serve"}, true
 		}
 	}
@@ -105,7 +105,7 @@ func (p *participant) noteFinal() {
 		return
 	}
 	if p.keeps = true; p.transaction.aside {
-		p.group.aside.blocked--
+		p.shard.aside.blocked--
 	}
 }
 

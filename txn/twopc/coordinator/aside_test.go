@@ -38,7 +38,7 @@ func returnAlone(t *testing.T) string {
 	o.loses = func(*packet) bool { return true }
 	o.write("stuck", 0, 1)
 	o.pass(times.StuckAfter)
-	o.loses = func(p *packet) bool { return p.target.Group == 0 }
+	o.loses = func(p *packet) bool { return p.target.Shard == 0 }
 	failed := 0
 	for range 3 * outageLimit {
 		if o.write("later", 1).Result != ResultCommitted {
@@ -69,7 +69,7 @@ func TestOutageStories(t *testing.T) {
 	}
 }
 
-func lastShardDown(p *packet) bool { return p.target.Group == 2 }
+func lastShardDown(p *packet) bool { return p.target.Shard == 2 }
 
 // goOn waits until all transactions are stuck. Then it writes to shard 0, far beyond the limits.
 func (o outage) goOn() string {
@@ -124,7 +124,7 @@ func returnWithLoss(t *testing.T) string {
 	if wrong := o.goOn(); wrong != "" {
 		return wrong
 	}
-	s := newTestShard(2, o.keys, leader.Config{Replicas: func(wire.GroupID) int { return bankReplicas }})
+	s := newTestShard(2, o.keys, leader.Config{Replicas: func(wire.ShardID) int { return bankReplicas }})
 	s.state.RestoreEmpty(1)
 	s.Lead(o.now, 0)
 	o.shards[2].testShard, o.loses = s, nil
@@ -219,7 +219,7 @@ func playOutage(t *testing.T, stuck, later []int, packets int) string {
 	o := newOutage(t)
 	b, c := o.bank, o.client.c
 	b.loses = func(p *packet) bool {
-		if p.target.Group != 2 && p.asker != shardAddr(Target{Group: 2}) {
+		if p.target.Shard != 2 && p.asker != shardAddr(Target{Shard: 2}) {
 			return false
 		}
 		packets--
@@ -238,7 +238,7 @@ func playOutage(t *testing.T, stuck, later []int, packets int) string {
 	// The other shards and new transactions reach the shard before the client's repetitions do.
 	b.loses = func(p *packet) bool {
 		id, _ := replicated.Identify(replicated.Encode(p.kind, p.body))
-		return p.target.Group == 2 && (id == first.ID || p.kind == wire.KindCommit || p.kind == wire.KindAbort || p.kind == wire.KindResolve)
+		return p.target.Shard == 2 && (id == first.ID || p.kind == wire.KindCommit || p.kind == wire.KindAbort || p.kind == wire.KindResolve)
 	}
 	o.write("early", 2)
 	o.pass(3 * wire.Second)

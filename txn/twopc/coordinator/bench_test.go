@@ -26,9 +26,9 @@ func newBenchCluster() *benchCluster {
 	cfg.Map = topology.NewMap(4)
 	b := &benchCluster{c: New(cfg)}
 	for g := range b.shards {
-		b.shards[g] = newTestShard(wire.GroupID(g), cfg.Map, leader.Config{})
+		b.shards[g] = newTestShard(wire.ShardID(g), cfg.Map, leader.Config{})
 		b.shards[g].Lead(0, 0)
-		b.followers[g] = replicated.New(replicated.Config{Group: wire.GroupID(g), Map: cfg.Map})
+		b.followers[g] = replicated.New(replicated.Config{Shard: wire.ShardID(g), Map: cfg.Map})
 		b.followers[g].Apply(1, 0, [][]byte{raiseTo(feature.Newest)}, nil)
 	}
 	return b
@@ -52,13 +52,13 @@ func (b *benchCluster) commit(t testing.TB, work txn.Work) {
 }
 
 func (b *benchCluster) request(m *Outgoing) {
-	s, follower := b.shards[m.To.Group], b.followers[m.To.Group]
+	s, follower := b.shards[m.To.Shard], b.followers[m.To.Shard]
 	s.Request(0, alice, m.Kind, m.Body)
 	proposed, time := s.Ready().Propose, txn.Timestamp(s.state.Applied())
 	s.apply(time, proposed)
 	follower.Apply(follower.Applied()+1, time, proposed, nil)
 	for _, a := range s.Ready().Replies {
-		b.c.Step(0, Target{Group: m.To.Group}, a.Kind, a.Body)
+		b.c.Step(0, Target{Shard: m.To.Shard}, a.Kind, a.Body)
 	}
 }
 

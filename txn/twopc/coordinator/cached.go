@@ -11,7 +11,7 @@ import (
 // Reads that the leader's kernel can answer, see package cached. Only the first copy of a request
 // has a head for the kernel. So whatever goes wrong, the next copy reaches the leader's process.
 
-// kernelReads is the state of such reads at one group.
+// kernelReads is the state of such reads at one shard.
 type kernelReads struct {
 	cached.Client
 	// ready is the number of the last Ready with a head. Such a request is alone in its datagram,
@@ -43,7 +43,7 @@ func (g *kernelReads) prepare(c *Coordinator, req *request, body *txn.ReadReques
 	}
 	r := &req.cached
 	r.wanted, body.Cache = true, cached.Wanted
-	source := g.Source(req.Group.Next(), body.Asks, body.Linearizable)
+	source := g.Source(req.Shard.Next(), body.Asks, body.Linearizable)
 	if source == nil || g.ready == c.stats.Readies+1 {
 		return
 	}
@@ -62,7 +62,7 @@ func (r *cachedRead) wrap(read []byte) []byte {
 // offered takes the answer of the leader's process to a read that has asked for an offer. The same
 // answer comes again if it has waited for followers.
 func (g *kernelReads) offered(req *request, from Target, r *txn.ReadReply) {
-	terms, _ := req.group.confirming.terms.Parse(r.Terms)
+	terms, _ := req.shard.confirming.terms.Parse(r.Terms)
 	// The kernel passes a sample on. Otherwise it should have answered, if it had the answer.
 	lost := req.cached.source != nil && (req.Outstanding() > 1 || !readcache.Sampled(req.nonce))
 	req.cached.wanted = false
@@ -93,7 +93,7 @@ func onCachedReply(now wire.Time, c *Coordinator, from Target, body []byte) {
 		c.sender.Postpone(now, &req.Request, 0)
 		return
 	}
-	g := req.group
+	g := req.shard
 	terms := short.Terms{Unconfirmed: req.short.question != 0, Saves: g.confirming.saves, Members: source.Members}
 	c.pool.opened, c.pool.terms = answer, terms.Append(c.pool.terms[:0])
 	req.cached.had = true

@@ -185,7 +185,7 @@ var cachedRules = map[string]func(*kernelShard){
 		}
 	},
 	"head-for-any-replica": func(s *kernelShard) {
-		s.c.sender.Follows(s.now, s.c.group(0).route, 1)
+		s.c.sender.Follows(s.now, s.c.shard(0).route, 1)
 		insist(s.get().kind == wire.KindRead, "a leader that has made no offer gets a head")
 	},
 	"collision-waits": func(s *kernelShard) {
@@ -205,8 +205,8 @@ var cachedRules = map[string]func(*kernelShard){
 				heads = append(heads, i)
 				insist(s.overdue().kind == wire.KindRead, "the second copy has a head")
 			}
-			s.c.group(0).confirming.followers = short.Followers{} // they are not silent
-			s.c.group(0).confirming.followers.SetMembers(&s.terms.Members)
+			s.c.shard(0).confirming.followers = short.Followers{} // they are not silent
+			s.c.shard(0).confirming.followers.SetMembers(&s.terms.Members)
 			s.answer(true)
 		}
 		insist(slices.Equal(heads, []int{0, 4, 20, 84}), "on a network that loses all hits, these reads have a head: %v", heads)

@@ -18,7 +18,7 @@ func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
 }
 
 // CommitScanned is [Coordinator.Commit] for a transaction that scanned. scanned contains the ranges
-// that it read in each group, and work everything else.
+// that it read in each shard, and work everything else.
 func (c *Coordinator) CommitScanned(now wire.Time, token uint64, work txn.Work, scanned []Part) {
 	c.commitParts(now, token, c.splitScanned(&work, scanned), false, 0)
 }
@@ -31,7 +31,7 @@ func (c *Coordinator) CommitStamped(now wire.Time, token uint64, work txn.Work, 
 }
 
 // CommitParts is [Coordinator.Commit] for work that is split by shard already, in ascending order
-// of group.
+// of shard.
 func (c *Coordinator) CommitParts(now wire.Time, token uint64, parts []Part) {
 	c.commitParts(now, token, parts, false, 0)
 }
@@ -49,20 +49,20 @@ func (c *Coordinator) commitParts(now wire.Time, token uint64, parts []Part, sta
 	c.begin(now, token, parts, deletesOnly, stamped, rank)
 }
 
-// Moment commits an empty transaction at some groups, which must be in ascending order. At the time
+// Moment commits an empty transaction at some shards, which must be in ascending order. At the time
 // of its commit, all of them can be read together. Every transaction that was acknowledged before
 // is visible then, because a shard gives later votes a later time. This does not depend on the
 // clock of the client or on correct clocks of the shards.
-func (c *Coordinator) Moment(now wire.Time, token uint64, groups []wire.GroupID) {
+func (c *Coordinator) Moment(now wire.Time, token uint64, shards []wire.ShardID) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(true).callers) {
 		return
 	}
-	parts := make([]Part, len(groups))
-	for i, g := range groups {
-		parts[i].Group = g
+	parts := make([]Part, len(shards))
+	for i, g := range shards {
+		parts[i].Shard = g
 	}
-	if slices.ContainsFunc(groups, c.removed) {
+	if slices.ContainsFunc(shards, c.removed) {
 		c.complete(Completion{Token: token, Result: ResultMoved})
 	} else if !c.suspendFor(now, token, parts) {
 		c.begin(now, token, parts, true, true, 0)
@@ -97,7 +97,7 @@ func (c *Coordinator) newOperation(now wire.Time, token uint64, parts []Part, de
 	t := c.pool.getTransaction(token, len(parts))
 	t.deletesOnly = deletesOnly
 	for i := range parts {
-		t.participants[i] = participant{transaction: t, group: c.group(parts[i].Group), work: parts[i].Work, version: c.layout.Version(parts[i].Group)}
+		t.participants[i] = participant{transaction: t, shard: c.shard(parts[i].Shard), work: parts[i].Work, version: c.layout.Version(parts[i].Shard)}
 	}
 	full := func() bool { return len(c.unfinished)+c.awaitingSession >= c.limitFor(deletesOnly).open }
 	if full() {
@@ -130,7 +130,7 @@ func (c *Coordinator) proceed(now wire.Time, t *transaction) {
 		c.awaitingSession--
 	}
 	for i := range t.participants {
-		g := t.participants[i].group
+		g := t.participants[i].shard
 		if g.route.Lost() {
 			c.abandon(t, ResultRejected, Cause{Group: g.id, Reason: txn.ReasonDataLoss})
 			return
@@ -180,7 +180,7 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	for i, req := range requests {
 		if len(req.Body) > c.cfg.MaxBody {
 			t.seq = 0 // it was not sent, and its number is not used again
-			c.abandon(t, ResultRejected, c.tooLarge(t.participants[i].group.id, len(req.Body)))
+			c.abandon(t, ResultRejected, c.tooLarge(t.participants[i].shard.id, len(req.Body)))
 			return
 		}
 		if req.large() { // it must go first
@@ -200,10 +200,10 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	small := deferredBelow(requests)
 	for i := range t.participants {
 		p := &t.participants[i]
-		p.group.unfinished++
-		p.group.undecided++
-		p.group.records++
-		c.sendDelayed(now, p.group)
+		p.shard.unfinished++
+		p.shard.undecided++
+		p.shard.records++
+		c.sendDelayed(now, p.shard)
 		switch {
 		case early:
 			c.propose(now, p, requests[i])
@@ -223,10 +223,10 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 func (t *transaction) tooFarAhead(c *Coordinator) bool {
 	limit := c.limitFor(t.deletesOnly)
 	return c.nextSeq-c.lowWaterMark() >= uint64(limit.span) ||
-		slices.ContainsFunc(t.participants, func(p participant) bool { return p.group.records >= limit.records })
+		slices.ContainsFunc(t.participants, func(p participant) bool { return p.shard.records >= limit.records })
 }
 
-func (c *Coordinator) tooLarge(g wire.GroupID, size int) Cause {
+func (c *Coordinator) tooLarge(g wire.ShardID, size int) Cause {
 	return Cause{Group: g, Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("a request of %d bytes, limit %d", size, c.cfg.MaxBody)}
 }
 
@@ -247,12 +247,12 @@ func (c *Coordinator) encode(t *transaction, early bool) []*request {
 	}
 	if len(t.participants) == 1 {
 		p, req := &t.participants[0], requests[0]
-		p.session, p.additions = p.group.session, p.work.Additions()
+		p.session, p.additions = p.shard.session, p.work.Additions()
 		p.omitReadKeys()
 		c.pool.submit = txn.Submit{ID: c.id(t), Session: p.session, LowWater: mark, Work: p.work, Parts: p.parts, Ownership: p.version, Turn: t.rank}
 		c.pool.submit.After, c.pool.submit.Stamped = c.seen, stamped && !p.work.Empty()
 		c.pool.submit.FullQuorum, c.pool.submit.Credential = early, c.cfg.Credential
-		c.pool.submit.Unfinished = p.group.aside.last()
+		c.pool.submit.Unfinished = p.shard.aside.last()
 		req.Kind, req.Body = wire.KindSubmit, txn.SubmitBody.Append(req.Body, &c.pool.submit)
 		p.work, c.pool.submit = txn.Work{}, txn.Submit{}
 		return requests
@@ -260,8 +260,8 @@ func (c *Coordinator) encode(t *transaction, early bool) []*request {
 	members := make([]twopc.Member, len(t.participants))
 	for i := range t.participants {
 		p := &t.participants[i]
-		p.session, p.written = p.group.session, filterOfWrites(p.work.Writes)
-		members[i] = twopc.Member{Group: p.group.id, Generation: p.group.generation, Session: p.session}
+		p.session, p.written = p.shard.session, filterOfWrites(p.work.Writes)
+		members[i] = twopc.Member{Shard: p.shard.id, Generation: p.shard.generation, Session: p.session}
 	}
 	t.secrets = newSecrets(c.secrets)
 	hashes, provisional, rank := t.secrets.hashes(), c.takesProvisional(), t.expectWaiters()
@@ -273,7 +273,7 @@ func (c *Coordinator) encode(t *transaction, early bool) []*request {
 		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes, Parts: p.parts, Turn: rank}
 		body.After, body.Stamped = c.seen, stamped && !p.work.Empty()
 		body.Credential, body.Ownership = c.cfg.Credential, p.version
-		body.Unfinished, body.Withdrawal = p.group.aside.last(), withdrawal
+		body.Unfinished, body.Withdrawal = p.shard.aside.last(), withdrawal
 		body.Provisional, req.Held = provisional, !provisional
 		req.Kind, req.Body = wire.KindPrepare, twopc.PrepareBody.Append(req.Body, &body)
 		p.work = txn.Work{}
@@ -291,7 +291,7 @@ func (c *Coordinator) resubmit(now wire.Time, p *participant) bool {
 	}
 	if t.merged { // a caller may have left with this ID, so the owner decides what is sent again
 		c.dropRequest(p)
-		c.setOutcome(t, Completion{Result: ResultConflict, Group: p.group.id})
+		c.setOutcome(t, Completion{Result: ResultConflict, Shard: p.shard.id})
 		c.retire(t)
 		return true
 	}
@@ -302,9 +302,9 @@ func (c *Coordinator) resubmit(now wire.Time, p *participant) bool {
 	next := newTransaction(t.token, 1)
 	next.deletesOnly, next.resubmitted = t.deletesOnly, true
 	next.stamped, next.rank = t.stamped, t.rank
-	next.participants[0] = participant{transaction: next, group: p.group, work: s.Work, version: p.version}
+	next.participants[0] = participant{transaction: next, shard: p.shard, work: s.Work, version: p.version}
 	c.dropRequest(p)
-	p.group.undecided--
+	p.shard.undecided--
 	c.retire(t)
 	c.operations[next.token] = operation{transaction: next}
 	c.proceed(now, next)
@@ -333,5 +333,5 @@ func (c *Coordinator) abandon(t *transaction, result Result, cause Cause) {
 		c.awaitingSession--
 	}
 	t.enter(stageFinished)
-	c.complete(Completion{Token: t.token, Result: result, Group: cause.Group, Cause: cause})
+	c.complete(Completion{Token: t.token, Result: result, Shard: cause.Group, Cause: cause})
 }

@@ -16,7 +16,7 @@ func TestNoAnswerIsUsedUnconfirmed(t *testing.T) {
 	offer := short.Terms{Unconfirmed: true, Saves: wire.Millisecond, Members: short.Members{Size: 3}}
 	for i := range 8 {
 		c, keys := early(t)
-		g, key := c.group(0), []byte(keys[0])
+		g, key := c.shard(0), []byte(keys[0])
 		g.confirming.saves = offer.Saves
 		g.confirming.followers.SetMembers(&offer.Members)
 		var answer func(terms []byte)

@@ -28,11 +28,11 @@ type Config struct {
 	First uint64
 	// Map is the map of the bootstrap. See [Coordinator.SetLayout].
 	Map topology.Map
-	// Replicas returns the present number of replicas of a group.
-	Replicas func(wire.GroupID) int
+	// Replicas returns the present number of replicas of a shard.
+	Replicas func(wire.ShardID) int
 	// Epoch returns the epoch of those replicas. An owner that follows changes of the members sets
 	// it, obeys [Ready.AskDirectory], and calls [Coordinator.Saw] and [Coordinator.Relocate].
-	Epoch func(wire.GroupID) wire.Epoch
+	Epoch func(wire.ShardID) wire.Epoch
 	Rand  *rand.Rand
 	// Proof is a proof of the client's address from a server; 0 is none.
 	Proof wire.Op
@@ -104,7 +104,7 @@ type Coordinator struct {
 	// them.
 	secrets *rand.ChaCha8
 
-	groups     map[wire.GroupID]*group
+	shards     map[wire.ShardID]*shard
 	operations map[uint64]operation // unanswered, by token
 	requests   map[uint64]*request  // unanswered reads and validations, by nonce
 	lookups    map[txn.ID][]*lookup
@@ -123,8 +123,8 @@ type Coordinator struct {
 	// seen is the latest commit time that this client knows. Its next commits get later ones.
 	seen   txn.Timestamp
 	across acrossShards
-	// delaying are the groups with delayed Commits, in the order of their deadlines.
-	delaying []*group
+	// delaying are the shards with delayed Commits, in the order of their deadlines.
+	delaying []*shard
 	// remindAt is when to call remind, or 0 if no transaction over several shards is voting.
 	remindAt wire.Time
 	turns    turns
@@ -161,7 +161,7 @@ func New(cfg Config) *Coordinator {
 		nextSeq:    cfg.First,
 		nonce:      uint64(cfg.Client),
 		secrets:    rand.NewChaCha8(cfg.Secret),
-		groups:     map[wire.GroupID]*group{},
+		shards:     map[wire.ShardID]*shard{},
 		operations: map[uint64]operation{},
 		requests:   map[uint64]*request{},
 		lookups:    map[txn.ID][]*lookup{},
@@ -219,7 +219,7 @@ func (c *Coordinator) Cancel(now wire.Time, token uint64) {
 	case o.lookup != nil:
 		c.cancelLookup(o.lookup)
 	case o.suspended != nil:
-		c.complete(Completion{Token: token, Result: ResultCancelled, Group: o.suspended.Group, Cause: *o.suspended})
+		c.complete(Completion{Token: token, Result: ResultCancelled, Shard: o.suspended.Group, Cause: *o.suspended})
 	}
 	c.sendDue(now)
 	c.check()
@@ -232,11 +232,11 @@ func (c *Coordinator) Proved(now wire.Time, from Target, kind wire.Kind, proof w
 }
 
 // Saw takes the view in the header of an answer. It may show that the members have changed.
-func (c *Coordinator) Saw(now wire.Time, g wire.GroupID, view wire.View) { c.sender.Saw(now, g, view) }
+func (c *Coordinator) Saw(now wire.Time, g wire.ShardID, view wire.View) { c.sender.Saw(now, g, view) }
 
-// Relocate must be called when the members of a group have changed, or the address of one. Messages
+// Relocate must be called when the members of a shard have changed, or the address of one. Messages
 // for replicas that no longer exist may still be in the next [Ready]. The owner drops them.
-func (c *Coordinator) Relocate(now wire.Time, g wire.GroupID) { c.sender.Relocate(now, g) }
+func (c *Coordinator) Relocate(now wire.Time, g wire.ShardID) { c.sender.Relocate(now, g) }
 
 // Tick sends delayed Commits, and retransmits overdue requests. Before [Coordinator.NextDeadline]
 // it only answers early for shards that are removed.

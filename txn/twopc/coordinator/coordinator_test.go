@@ -148,9 +148,9 @@ func TestTheSameSeedSaysTheSame(t *testing.T) {
 			c.Commit(wire.Time(token), token, putWork(fmt.Sprint("a", token), fmt.Sprint("b", token), fmt.Sprint("c", token)))
 			c.Read(wire.Time(token), 100+token, [][]byte{fmt.Appendf(nil, "a%d", token), fmt.Appendf(nil, "d%d", token)}, false)
 		}
-		for g := range wire.GroupID(4) {
+		for g := range wire.ShardID(4) {
 			for first := range uint64(5) {
-				c.Step(60, Target{Group: g}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: first, Session: 9}))
+				c.Step(60, Target{Shard: g}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: first, Session: 9}))
 			}
 		}
 		for range 400 {
@@ -179,7 +179,7 @@ func FuzzCoordinatorStep(f *testing.F) {
 		c.Commit(0, 1, putWork("k"))
 		c.Read(0, 2, [][]byte{[]byte("k")}, false)
 		for range 2 {
-			c.Step(1, Target{Group: wire.GroupID(from), Replica: wire.ReplicaID(from >> 16)}, wire.Kind(kind), body)
+			c.Step(1, Target{Shard: wire.ShardID(from), Replica: wire.ReplicaID(from >> 16)}, wire.Kind(kind), body)
 		}
 		answered := map[uint64]int{}
 		for token := range uint64(3) {

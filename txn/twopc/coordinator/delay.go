@@ -12,7 +12,7 @@ import (
 )
 
 // Delayed Commits. No caller waits for a Commit. So it is sent with the client's next Submit or
-// Prepare for that group, and shares its datagram and its log entry. It remains a command of its
+// Prepare for that shard, and shares its datagram and its log entry. It remains a command of its
 // own, with its own reply. The protocol tolerates any delay of a message, so only the time for
 // which keys stay locked is at stake. Therefore a Commit is sent at once when
 //
@@ -31,7 +31,7 @@ func (c *Coordinator) delayCommits(now wire.Time, t *transaction) {
 	c.stats.Delayed++
 	for i := range t.participants {
 		p := &t.participants[i]
-		g := p.group
+		g := p.shard
 		if len(g.delayed) == 0 {
 			g.delayedUntil = now.Add(times.MaxCommitDelay)
 			c.delaying = append(c.delaying, g)
@@ -43,8 +43,8 @@ func (c *Coordinator) delayCommits(now wire.Time, t *transaction) {
 	}
 }
 
-// sendDelayed sends the delayed Commits for a group.
-func (c *Coordinator) sendDelayed(now wire.Time, g *group) {
+// sendDelayed sends the delayed Commits for a shard.
+func (c *Coordinator) sendDelayed(now wire.Time, g *shard) {
 	if len(g.delayed) == 0 {
 		return
 	}
@@ -55,7 +55,7 @@ func (c *Coordinator) sendDelayed(now wire.Time, g *group) {
 	}
 	clear(g.delayed)
 	g.delayed = g.delayed[:0]
-	c.delaying = slices.DeleteFunc(c.delaying, func(other *group) bool { return other == g })
+	c.delaying = slices.DeleteFunc(c.delaying, func(other *shard) bool { return other == g })
 }
 
 // sendDue sends the Commits whose time has come, and all if no caller is left.
@@ -68,12 +68,12 @@ func (c *Coordinator) sendDue(now wire.Time) {
 // onAwaited handles the report that a request waits for the locks of a participant.
 func (c *Coordinator) onAwaited(now wire.Time, p *participant) {
 	if p.awaited = true; !p.transaction.merged {
-		copy(p.group.awaited[1:], p.group.awaited[:])
-		p.group.awaited[0] = p.written
+		copy(p.shard.awaited[1:], p.shard.awaited[:])
+		p.shard.awaited[0] = p.written
 	}
 	c.hurry(p.transaction)
 	if p.transaction.stage == stageCommitting && p.request == nil {
-		c.sendDelayed(now, p.group)
+		c.sendDelayed(now, p.shard)
 	}
 }
 
@@ -83,8 +83,8 @@ func (c *Coordinator) onAwaited(now wire.Time, p *participant) {
 func (t *transaction) expectWaiters() (rank uint64) {
 	for i := 0; i < len(t.participants) && !t.merged; i++ {
 		p := &t.participants[i]
-		if j := slices.Index(p.group.awaited[:], p.written); j >= 0 && p.written != 0 {
-			p.group.awaited[j], rank = 0, turn.Urgent
+		if j := slices.Index(p.shard.awaited[:], p.written); j >= 0 && p.written != 0 {
+			p.shard.awaited[j], rank = 0, turn.Urgent
 		}
 	}
 	if t.last != nil { // its own caller waits for the disks
@@ -95,8 +95,8 @@ func (t *transaction) expectWaiters() (rank uint64) {
 	return rank
 }
 
-// sendBeforeRead sends the delayed Commits for a group if a read may have to wait for one of them.
-func (c *Coordinator) sendBeforeRead(now wire.Time, g *group, keys [][]byte) {
+// sendBeforeRead sends the delayed Commits for a shard if a read may have to wait for one of them.
+func (c *Coordinator) sendBeforeRead(now wire.Time, g *shard, keys [][]byte) {
 	for i := 0; i < len(keys) && len(g.delayed) > 0; i++ {
 		bits := filterOf(keys[i])
 		if slices.ContainsFunc(g.delayed, func(p *participant) bool { return p.written&bits == bits }) {

@@ -11,8 +11,8 @@ import (
 )
 
 // voteOf lets a shard vote yes on transaction 4.
-func voteOf(c *Coordinator, g wire.GroupID, awaited bool) {
-	c.Step(0, Target{Group: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: txn.StatusYes, Awaited: awaited}))
+func voteOf(c *Coordinator, g wire.ShardID, awaited bool) {
+	c.Step(0, Target{Shard: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: txn.StatusYes, Awaited: awaited}))
 }
 
 // wronglyDelayed commits a transaction over two shards while another caller waits. It returns an
@@ -39,7 +39,7 @@ func wronglyDelayed(t *testing.T) string {
 		{"transaction recovery", false, func() { answerAll(c, 4, txn.StatusCommitted); c.Tick(wire.Time(times.MaxCommitDelay)) }, nil},
 	} {
 		c, keys = early(t)
-		c.groups[0].repliesEarly = false
+		c.shards[0].repliesEarly = false
 		read(otherCaller, "other")
 		c.Commit(0, 1, putWork(keys...))
 		c.Ready()
@@ -67,7 +67,7 @@ func TestCommitsTravelWithLaterRequests(t *testing.T) {
 func TestARepeatedVoteAnswersNoRequest(t *testing.T) {
 	const queued = 50
 	c, keys := early(t)
-	c.groups[0].repliesEarly, c.groups[1].repliesEarly = false, false
+	c.shards[0].repliesEarly, c.shards[1].repliesEarly = false, false
 	c.Commit(0, 1, putWork(keys...))
 	for i := range uint64(queued) {
 		c.Commit(0, 2+i, putWork(keys[0]))
@@ -85,21 +85,21 @@ func TestARepeatedVoteAnswersNoRequest(t *testing.T) {
 
 func TestLocksAreNotHeldWhileAParticipantIsOverloaded(t *testing.T) {
 	c, keys := early(t)
-	c.groups[0].repliesEarly = false
+	c.shards[0].repliesEarly = false
 	c.Commit(0, 1, putWork(keys...))
 	voteOf(c, 0, false)
 	c.Ready()
 	id, late := txn.ID{Client: 0xc, Seq: 4}, wire.Time(times.MaxOverloadedWait)
 	refusal := enc(&txn.Refusal{Kind: wire.KindPrepare, ID: id, Reason: txn.ReasonOverloaded})
-	c.Step(late-1, Target{Group: 1}, wire.KindRefusal, refusal)
+	c.Step(late-1, Target{Shard: 1}, wire.KindRefusal, refusal)
 	if r := c.Ready(); len(r.Send) > 0 {
 		t.Fatalf("after a short overload: sent %v", sentKinds(&r))
 	}
-	c.Step(late, Target{Group: 1}, wire.KindRefusal, refusal)
+	c.Step(late, Target{Shard: 1}, wire.KindRefusal, refusal)
 	if r := c.Ready(); len(r.Done) > 0 || !slices.Equal(sentKinds(&r), []wire.Kind{wire.KindResolve}) {
 		t.Fatalf("a refusal is no vote, so the log must be asked: sent %v, done %v", sentKinds(&r), r.Done)
 	}
-	c.Step(late, Target{Group: 1}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: txn.StatusRefused}))
+	c.Step(late, Target{Shard: 1}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: txn.StatusRefused}))
 	if r := c.Ready(); r.Done[0].Result != ResultConflict || !slices.Equal(sentKinds(&r), []wire.Kind{wire.KindAbort}) {
 		t.Errorf("sent %v, done %v", sentKinds(&r), r.Done)
 	}
@@ -111,7 +111,7 @@ func TestALateVoteDoesNotWaitForAnOverloadedParticipant(t *testing.T) {
 	c.Commit(0, 1, putWork(keys...))
 	c.Ready()
 	id := txn.ID{Client: 0xc, Seq: 4}
-	c.Step(0, Target{Group: 1}, wire.KindRefusal, enc(&txn.Refusal{Kind: wire.KindPrepare, ID: id, Reason: txn.ReasonOverloaded}))
+	c.Step(0, Target{Shard: 1}, wire.KindRefusal, enc(&txn.Refusal{Kind: wire.KindPrepare, ID: id, Reason: txn.ReasonOverloaded}))
 	c.Step(wire.Time(times.MaxOverloadedWait), Target{}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: txn.StatusYes}))
 	if r := c.Ready(); !slices.Equal(sentKinds(&r), []wire.Kind{wire.KindResolve}) {
 		t.Errorf("sent %v", sentKinds(&r))

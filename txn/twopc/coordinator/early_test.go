@@ -26,8 +26,8 @@ func early(t *testing.T) (c *Coordinator, keys []string) {
 		keys = append(keys, fmt.Sprint("k", i))
 	}
 	c.Commit(0, 1<<60, putWork(keys...))
-	for g := range wire.GroupID(2) {
-		c.Step(0, Target{Group: g}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: 1 + uint64(g), Session: 1}))
+	for g := range wire.ShardID(2) {
+		c.Step(0, Target{Shard: g}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: 1 + uint64(g), Session: 1}))
 	}
 	for _, status := range []txn.Status{txn.StatusYes, txn.StatusCommitted} {
 		answerAll(c, 3, status)
@@ -38,8 +38,8 @@ func early(t *testing.T) (c *Coordinator, keys []string) {
 
 // answerAll lets the logs of both shards answer.
 func answerAll(c *Coordinator, seq uint64, status txn.Status) {
-	for g := range wire.GroupID(2) {
-		c.Step(0, Target{Group: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: seq}, Status: status, Early: true}))
+	for g := range wire.ShardID(2) {
+		c.Step(0, Target{Shard: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: seq}, Status: status, Early: true}))
 	}
 }
 
@@ -48,10 +48,10 @@ func decide(c *Coordinator, seq uint64) {
 	t := c.unfinished[seq]
 	for i := range t.participants {
 		p := &t.participants[i]
-		id, g := txn.ID{Client: 0xc, Seq: seq}, p.group.id
-		c.Step(0, Target{Group: g}, wire.KindEarly, enc(&txn.EarlyReply{ID: id, Hash: p.hash, Status: txn.StatusYes, Incarnations: make([]wire.Incarnation, 3)}))
+		id, g := txn.ID{Client: 0xc, Seq: seq}, p.shard.id
+		c.Step(0, Target{Shard: g}, wire.KindEarly, enc(&txn.EarlyReply{ID: id, Hash: p.hash, Status: txn.StatusYes, Incarnations: make([]wire.Incarnation, 3)}))
 		for r := wire.ReplicaID(1); r < 3; r++ {
-			c.Step(0, Target{Group: g, Replica: r}, wire.KindNoted, (&wire.Noted{ProposalID: wire.ProposalID{Client: uint64(id.Client), Seq: id.Seq, Hash: p.hash}}).Append(nil))
+			c.Step(0, Target{Shard: g, Replica: r}, wire.KindNoted, (&wire.Noted{ProposalID: wire.ProposalID{Client: uint64(id.Client), Seq: id.Seq, Hash: p.hash}}).Append(nil))
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 // idempotent.
 //
 // From a call that closes a shard until one that opens a shard, all reads name the restore.
-func SetGate(now wire.Time, c *Coordinator, token uint64, g wire.GroupID, restore uint64, closed bool, after *gate.Gate) (wanted gate.Gate) {
+func SetGate(now wire.Time, c *Coordinator, token uint64, g wire.ShardID, restore uint64, closed bool, after *gate.Gate) (wanted gate.Gate) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(true).callers) {
 		return wanted

@@ -18,14 +18,14 @@ type testShard struct {
 	state *replicated.State
 }
 
-func newTestShard(group wire.GroupID, keys topology.Map, cfg leader.Config) *testShard {
-	s := newEmptyShard(group, keys, cfg)
+func newTestShard(shard wire.ShardID, keys topology.Map, cfg leader.Config) *testShard {
+	s := newEmptyShard(shard, keys, cfg)
 	s.state.Apply(1, 0, [][]byte{raiseTo(feature.Newest)}, nil)
 	return s
 }
 
-func newEmptyShard(group wire.GroupID, keys topology.Map, cfg leader.Config) *testShard {
-	state := replicated.New(replicated.Config{Group: group, Map: keys})
+func newEmptyShard(shard wire.ShardID, keys topology.Map, cfg leader.Config) *testShard {
+	state := replicated.New(replicated.Config{Shard: shard, Map: keys})
 	return &testShard{leader.New(&state.Reader, cfg), state}
 }
 

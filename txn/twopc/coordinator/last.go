@@ -15,16 +15,16 @@ import (
 // of two-phase commit. docs/design/hot-keys.md has the rules.
 
 // LastShard returns the participant that would vote last on some work, and false if none would.
-func (c *Coordinator) LastShard(work *txn.Work) (wire.GroupID, bool) {
+func (c *Coordinator) LastShard(work *txn.Work) (wire.ShardID, bool) {
 	if c.hot.writtenBy(work) == 0 {
 		return 0, false
 	}
 	parts := c.split(work)
 	last := c.hot.onlyWriter(len(parts), func(i int) *txn.Work { return &parts[i].Work })
-	if last < 0 || len(parts) == 1 || parts[last].Group == nobody {
+	if last < 0 || len(parts) == 1 || parts[last].Shard == nobody {
 		return 0, false
 	}
-	return parts[last].Group, true
+	return parts[last].Shard, true
 }
 
 // chooseLast decides whether a participant of a new transaction votes last. In a pipelined turn it
@@ -45,7 +45,7 @@ func (t *transaction) chooseLast(c *Coordinator) {
 			writes[i].Old = nil
 		}
 		m := txn.ReadRequest{Purpose: turn.Announce, Turn: t.rank, Announced: writes}
-		c.sender.TellLeader(p.group.route, wire.KindRead, txn.ReadRequestBody.Append(nil, &m))
+		c.sender.TellLeader(p.shard.route, wire.KindRead, txn.ReadRequestBody.Append(nil, &m))
 		return
 	}
 	last := c.hot.onlyWriter(len(t.participants), func(i int) *txn.Work { return &t.participants[i].work })
@@ -61,11 +61,11 @@ func (all *turns) commitsInPipeline(t *transaction) *participant {
 		return nil
 	}
 	i, found := all.search(t.rank)
-	if !found || !all.open[i].pipelined || len(all.open[i].groups) == 0 {
+	if !found || !all.open[i].pipelined || len(all.open[i].shards) == 0 {
 		return nil
 	}
 	own := all.open[i]
-	p := t.participant(own.groups[0])
+	p := t.participant(own.shards[0])
 	if p == nil || len(p.work.Writes) == 0 || !turn.CanAnnounce(p.work.Writes) {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (t *transaction) offerLast(now wire.Time, c *Coordinator) {
 	if !t.lastIsNext() {
 		return
 	}
-	t.probeLast(now, c, times.LateAfter+2*t.last.group.unqueued.across.Time()) // the other votes took time
+	t.probeLast(now, c, times.LateAfter+2*t.last.shard.unqueued.across.Time()) // the other votes took time
 	if t.probe == nil {
 		t.sendLast(now, c)
 	}
@@ -109,13 +109,13 @@ func (t *transaction) sendLast(now wire.Time, c *Coordinator) {
 // cannot be withdrawn, so one that went to a dead shard would keep all other keys locked. So
 // would one whose disks hang.
 func (t *transaction) probeLast(now wire.Time, c *Coordinator, margin wire.Duration) {
-	g := t.last.group
+	g := t.last.shard
 	if t.probe != nil || !t.withdrawal.offered || c.sender.JustServed(now, g.route, margin) {
 		return
 	}
 	c.nonce++
 	req := c.pool.getRequest()
-	req.Kind, req.Group, req.nonce, req.prober, req.version = wire.KindRead, g.route, c.nonce, t, t.last.version
+	req.Kind, req.Shard, req.nonce, req.prober, req.version = wire.KindRead, g.route, c.nonce, t, t.last.version
 	req.Body = txn.ReadRequestBody.Append(req.Body, &txn.ReadRequest{Nonce: req.nonce, Purpose: turn.Probe, Ownership: req.version})
 	req.Held = true
 	t.probe, c.requests[req.nonce] = req, req
@@ -146,7 +146,7 @@ func (t *transaction) dropProbe(c *Coordinator) {
 func (t *transaction) isLate(now wire.Time) bool {
 	var usual wire.Duration
 	for i := range t.participants {
-		usual = max(usual, t.participants[i].group.unqueued.across.Time())
+		usual = max(usual, t.participants[i].shard.unqueued.across.Time())
 	}
 	return now.Sub(t.begun) >= times.LateAfter+2*usual
 }

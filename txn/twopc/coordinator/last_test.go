@@ -27,8 +27,8 @@ func newHotClient() *hotClient {
 		}
 	}
 	c.Commit(0, 1, putWork(c.keys...))
-	for g := range wire.GroupID(3) {
-		c.Step(0, Target{Group: g}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: 1 + uint64(g), Session: 1}))
+	for g := range wire.ShardID(3) {
+		c.Step(0, Target{Shard: g}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: 1 + uint64(g), Session: 1}))
 	}
 	c.hear(txn.TxnReply{Status: txn.StatusYes}, 0, 1)
 	c.hear(txn.TxnReply{Status: txn.StatusYes, Hot: []byte(c.keys[2])}, 2)
@@ -38,10 +38,10 @@ func newHotClient() *hotClient {
 }
 
 // hear takes answers about the latest transaction.
-func (c *hotClient) hear(r txn.TxnReply, from ...wire.GroupID) {
+func (c *hotClient) hear(r txn.TxnReply, from ...wire.ShardID) {
 	r.ID, r.Level, r.Early = txn.ID{Client: 0xc, Seq: c.nextSeq - 1}, feature.Newest, true
 	for _, g := range from {
-		c.Step(0, Target{Group: g}, wire.KindTxnReply, enc(&r))
+		c.Step(0, Target{Shard: g}, wire.KindTxnReply, enc(&r))
 	}
 }
 
@@ -56,9 +56,9 @@ func (c *hotClient) does(want string) {
 		var p twopc.Prepare
 		switch {
 		case m.Kind == wire.KindPrepare && twopc.PrepareBody.Decode(m.Body, &p) == nil && p.Last != 0:
-			all = append(all, fmt.Sprintf("Last(%d %v) %d", p.Last, p.Awaited, m.To.Group))
+			all = append(all, fmt.Sprintf("Last(%d %v) %d", p.Last, p.Awaited, m.To.Shard))
 		case m.Kind != wire.KindRead && m.To.Replica == 0:
-			all = append(all, fmt.Sprintf("%v %d", m.Kind, m.To.Group))
+			all = append(all, fmt.Sprintf("%v %d", m.Kind, m.To.Shard))
 		}
 	}
 	if got := strings.Join(all, ", "); got != want && c.wrong == "" {
@@ -130,10 +130,10 @@ var lastScenarios = []lastScenario{
 	{"so does a stuck one before it, and the mark then passes it", "stuck-last-blocks-mark returned-shard-unasked", func(c *hotClient) {
 		c.cfg.MaxRecords = 1
 		c.begins()
-		c.MakeRoom(wire.Time(times.LateAfter), ClassWrite, []wire.GroupID{2})
+		c.MakeRoom(wire.Time(times.LateAfter), ClassWrite, []wire.ShardID{2})
 		c.does("Resolve 2")
 		c.hear(txn.TxnReply{Status: txn.StatusRefused}, 2)
-		c.MakeRoom(wire.Time(times.LateAfter), ClassWrite, []wire.GroupID{2})
+		c.MakeRoom(wire.Time(times.LateAfter), ClassWrite, []wire.ShardID{2})
 		c.Commit(wire.Time(times.LateAfter), 3, putWork(c.keys[2]))
 		c.does("conflict, Abort 0, Abort 1, Propose 2")
 	}},

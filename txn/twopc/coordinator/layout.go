@@ -16,8 +16,8 @@ import (
 // no owner for a key, the operation is suspended: it has no effect, and ends with [ResultMoved]
 // when there is another layout. Meanwhile the coordinator lets its owner ask for the directory.
 
-// nobody stands for the owner of a key that has none in the layout. It sorts after all groups.
-const nobody = wire.GroupID(math.MaxUint32)
+// nobody stands for the owner of a key that has none in the layout. It sorts after all shards.
+const nobody = wire.ShardID(math.MaxUint32)
 
 // noOwner is the cause of an operation for which the layout lacks an owner.
 var noOwner = Cause{Group: nobody, Detail: "hash slots are moving, and no shard has taken them yet: see `anode status`"}
@@ -26,17 +26,17 @@ var noOwner = Cause{Group: nobody, Detail: "hash slots are moving, and no shard 
 type moves struct {
 	// followed means that the owner passes on new layouts.
 	followed bool
-	// suspended has the tokens of the operations that wait for news, and outdated the groups that
+	// suspended has the tokens of the operations that wait for news, and outdated the shards that
 	// have refused their version in the layout. Both last until resumeAt, which is 0 without any.
 	suspended []uint64
-	outdated  []wire.GroupID
+	outdated  []wire.ShardID
 	resumeAt  wire.Time
 	// askAt is the time of the next question, and pause the time before it. ask is for [Ready].
 	askAt wire.Time
 	pause wire.Duration
 	ask   bool
-	// removed are the removed groups that take part in unfinished transactions.
-	removed []*group
+	// removed are the removed shards that take part in unfinished transactions.
+	removed []*shard
 }
 
 // Layout returns the layout that new operations use. At first it follows [Config.Map].
@@ -55,8 +55,8 @@ func (c *Coordinator) SetLayout(now wire.Time, l *slots.Layout) {
 	c.ticks.now++
 	c.ticks.layoutAt = c.ticks.now
 	c.resume()
-	for _, id := range slices.Sorted(maps.Keys(c.groups)) {
-		g := c.groups[id]
+	for _, id := range slices.Sorted(maps.Keys(c.shards)) {
+		g := c.shards[id]
 		if c.removed(id) && !before.Fact(id).Removed {
 			c.forget(g)
 		}
@@ -83,32 +83,32 @@ func (c *Coordinator) AwaitLayout(now wire.Time, token uint64) {
 	}
 }
 
-func (c *Coordinator) removed(g wire.GroupID) bool { return c.layout.Fact(g).Removed }
+func (c *Coordinator) removed(g wire.ShardID) bool { return c.layout.Fact(g).Removed }
 
 // overtaken reports whether the layout makes a request useless. A watch stays with its version
 // until it is refused, because it needs all changes up to the move.
 func (c *Coordinator) overtaken(req *request) bool {
 	versioned := req.Kind != wire.KindWatch && req.Kind != wire.KindUsers && req.Kind != wire.KindSetUser && req.Kind != wire.KindSetGate
-	return c.removed(req.Group.ID) || versioned && req.version != c.layout.Version(req.Group.ID)
+	return c.removed(req.Shard.ID) || versioned && req.version != c.layout.Version(req.Shard.ID)
 }
 
 // current reports whether a transaction names the present versions of its participants.
 func (c *Coordinator) current(t *transaction) bool {
 	return !slices.ContainsFunc(t.participants, func(p participant) bool {
-		return p.version != c.layout.Version(p.group.id) || c.removed(p.group.id)
+		return p.version != c.layout.Version(p.shard.id) || c.removed(p.shard.id)
 	})
 }
 
-// unusable reports whether a transaction cannot be sent to a group now.
-func (c *Coordinator) unusable(g wire.GroupID) bool {
+// unusable reports whether a transaction cannot be sent to a shard now.
+func (c *Coordinator) unusable(g wire.ShardID) bool {
 	return g == nobody || slices.Contains(c.moves.outdated, g)
 }
 
-// suspendFor suspends a new transaction if one of its groups is unusable, and reports whether it
+// suspendFor suspends a new transaction if one of its shards is unusable, and reports whether it
 // has. A refused transaction would cost a log entry.
 func (c *Coordinator) suspendFor(now wire.Time, token uint64, parts []Part) bool {
 	for i := range parts {
-		if g := parts[i].Group; g == nobody {
+		if g := parts[i].Shard; g == nobody {
 			c.suspend(now, token, noOwner)
 			return true
 		} else if c.unusable(g) {
@@ -119,7 +119,7 @@ func (c *Coordinator) suspendFor(now wire.Time, token uint64, parts []Part) bool
 	return false
 }
 
-func wrongShard(g wire.GroupID) Cause {
+func wrongShard(g wire.ShardID) Cause {
 	return Cause{Group: g, Reason: txn.ReasonWrongShard, Detail: "its hash slots have changed, and no node has named their owners yet"}
 }
 
@@ -145,8 +145,8 @@ func (m *moves) await(now wire.Time) {
 	}
 }
 
-// refusedVersion records that a group has a later version than the one that a request has named.
-func (c *Coordinator) refusedVersion(now wire.Time, g wire.GroupID, version wire.Op) {
+// refusedVersion records that a shard has a later version than the one that a request has named.
+func (c *Coordinator) refusedVersion(now wire.Time, g wire.ShardID, version wire.Op) {
 	if m := &c.moves; m.followed && version == c.layout.Version(g) && !c.unusable(g) {
 		m.outdated = append(m.outdated, g)
 		m.await(now)
@@ -197,8 +197,8 @@ func (c *Coordinator) tickMoves(now wire.Time) {
 	}
 }
 
-// forget drops the session at a group that is removed.
-func (c *Coordinator) forget(g *group) {
+// forget drops the session at a shard that is removed.
+func (c *Coordinator) forget(g *shard) {
 	for len(g.waiting) > 0 {
 		c.abandon(g.waiting[0], ResultMoved, Cause{})
 	}
@@ -212,10 +212,10 @@ func (c *Coordinator) forget(g *group) {
 	c.moves.removed = append(c.moves.removed, g)
 }
 
-// answerForRemoved answers the requests about transactions to groups that are removed. They had no
+// answerForRemoved answers the requests about transactions to shards that are removed. They had no
 // records by then. Otherwise the low-water mark would never rise again.
 func (c *Coordinator) answerForRemoved(now wire.Time) {
-	c.moves.removed = slices.DeleteFunc(c.moves.removed, func(g *group) bool {
+	c.moves.removed = slices.DeleteFunc(c.moves.removed, func(g *shard) bool {
 		for _, seq := range slices.Sorted(maps.Keys(c.unfinished)) {
 			t := c.unfinished[seq]
 			if p := t.participant(g.id); p != nil && p.request != nil {

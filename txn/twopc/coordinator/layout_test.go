@@ -46,12 +46,12 @@ func (m *mover) learn(facts ...slots.Fact) {
 // last returns the ID of the last transaction or session.
 func (m *mover) last() txn.ID { return txn.ID{Client: 0xc, Seq: m.nextSeq - 1} }
 
-func (m *mover) refuse(g wire.GroupID, kind wire.Kind, id txn.ID) {
-	m.Step(m.now, Target{Group: g}, wire.KindRefusal, enc(&txn.Refusal{Kind: kind, Nonce: m.nonce, ID: id, Reason: txn.ReasonWrongShard}))
+func (m *mover) refuse(g wire.ShardID, kind wire.Kind, id txn.ID) {
+	m.Step(m.now, Target{Shard: g}, wire.KindRefusal, enc(&txn.Refusal{Kind: kind, Nonce: m.nonce, ID: id, Reason: txn.ReasonWrongShard}))
 }
 
-func (m *mover) answer(g wire.GroupID, id txn.ID, status txn.Status) {
-	m.Step(m.now, Target{Group: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: status, Level: feature.Newest}))
+func (m *mover) answer(g wire.ShardID, id txn.ID, status txn.Status) {
+	m.Step(m.now, Target{Shard: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: status, Level: feature.Newest}))
 }
 
 // expect makes a turn. "Read2@9" is a read for shard 2 that names version 9, "ask" a question for
@@ -61,7 +61,7 @@ func (m *mover) expect(want string) Ready {
 	r := m.Ready()
 	var got []string
 	for _, out := range r.Send {
-		got = append(got, strings.TrimSuffix(fmt.Sprintf("%v%d@%d", out.Kind, uint32(out.To.Group), versionIn(out)), "@0"))
+		got = append(got, strings.TrimSuffix(fmt.Sprintf("%v%d@%d", out.Kind, uint32(out.To.Shard), versionIn(out)), "@0"))
 	}
 	if r.AskDirectory {
 		got = append(got, "ask")
@@ -95,7 +95,7 @@ var moveScenarios = []struct {
 	{"all requests name the version", "", func(m *mover) {
 		m.learn(slots.Fact{Shard: 1, Version: 7, Slots: upperHalf})
 		m.Read(0, 1, [][]byte{[]byte(m.leaves)}, true)
-		m.Scan(0, 2, []Page{{Group: 1}})
+		m.Scan(0, 2, []Page{{Shard: 1}})
 		m.Commit(0, 3, txn.Work{Reads: []txn.Read{{Key: []byte(m.leaves)}}})
 		m.Commit(0, 4, putWork(m.leaves))
 		m.Commit(0, 5, putWork(m.stays, m.leaves))
@@ -151,7 +151,7 @@ var moveScenarios = []struct {
 		m.Commit(0, 1, putWork(m.leaves))
 		m.learn(released, taken)
 		m.answer(1, m.last(), txn.StatusExpired)
-		m.Step(0, Target{Group: 1}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: m.last().Seq, Session: 20}))
+		m.Step(0, Target{Shard: 1}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: m.last().Seq, Session: 20}))
 		m.expect("Submit1 OpenSession1 Submit1")
 	}},
 	{"a read leaves a former owner that is silent", "read-stays-at-source", func(m *mover) {
@@ -165,8 +165,8 @@ var moveScenarios = []struct {
 		keys := [][]byte{[]byte(m.leaves)}
 		m.ReadAt(0, 1, keys, 102, false)
 		m.ReadAt(0, 2, keys, 100, false)
-		m.Step(0, Target{Group: 1}, wire.KindScanReply, enc(&txn.ScanReply{Nonce: m.nonce - 1, Pairs: []txn.Pair{{Key: keys[0], Value: []byte("v")}}}))
-		m.Step(0, Target{Group: 2}, wire.KindScanReply, enc(&txn.ScanReply{Nonce: m.nonce}))
+		m.Step(0, Target{Shard: 1}, wire.KindScanReply, enc(&txn.ScanReply{Nonce: m.nonce - 1, Pairs: []txn.Pair{{Key: keys[0], Value: []byte("v")}}}))
+		m.Step(0, Target{Shard: 2}, wire.KindScanReply, enc(&txn.ScanReply{Nonce: m.nonce}))
 		if v := m.expect("Read2@9 Scan1@7 Scan2@9 2:values").Done[0].Values[0]; !v.Found || string(v.Value) != "v" {
 			panic("the value is missing")
 		}

@@ -68,7 +68,7 @@ func (c *Coordinator) ClassOf(work *txn.Work, scanned []Part) Class {
 		return ClassRead
 	}
 	if work.Writes[0].Delete && len(scanned) == 0 && twopc.DeletesOnly(work) {
-		if _, ok := c.onlyGroup(work); ok {
+		if _, ok := c.onlyShard(work); ok {
 			return ClassDelete
 		}
 	}
@@ -76,7 +76,7 @@ func (c *Coordinator) ClassOf(work *txn.Work, scanned []Part) Class {
 }
 
 // HasRoom reports whether an operation that begins now stays within the limits of this client,
-// whichever groups it uses. A caller that waits for this avoids [ResultOverloaded]. While the
+// whichever shards it uses. A caller that waits for this avoids [ResultOverloaded]. While the
 // low-water mark is stuck, waiting does not help. HasRoom then lets transactions begin, and each
 // meets the limits of its own participants.
 func (c *Coordinator) HasRoom(now wire.Time, class Class) bool {
@@ -91,7 +91,7 @@ func (c *Coordinator) HasRoom(now wire.Time, class Class) bool {
 	case c.launched.len()+unsent < limit.records:
 		return true
 	}
-	for _, g := range c.groups {
+	for _, g := range c.shards {
 		if g.records+unsent >= limit.records {
 			return false
 		}
@@ -99,57 +99,57 @@ func (c *Coordinator) HasRoom(now wire.Time, class Class) bool {
 	return true
 }
 
-// MakeRoom is [Coordinator.HasRoom] for an operation at some groups, of which there must be one.
-// It sets aside the late transactions of other groups that are in the way. Without room, it returns
-// the group to wait for. Nobody waits for a group that has lost its data: the operation fails.
-func (c *Coordinator) MakeRoom(now wire.Time, class Class, groups []wire.GroupID) (at wire.GroupID, ok bool) {
+// MakeRoom is [Coordinator.HasRoom] for an operation at some shards, of which there must be one.
+// It sets aside the late transactions of other shards that are in the way. Without room, it returns
+// the shard to wait for. Nobody waits for a shard that has lost its data: the operation fails.
+func (c *Coordinator) MakeRoom(now wire.Time, class Class, shards []wire.ShardID) (at wire.ShardID, ok bool) {
 	limit := c.limitFor(class == ClassDelete)
 	if len(c.operations) >= limit.callers {
-		return groups[0], false
+		return shards[0], false
 	}
 	if class == ClassRead {
 		return 0, true
 	}
-	for _, id := range groups {
-		if c.aside == 0 || c.groups[id] == nil {
+	for _, id := range shards {
+		if c.aside == 0 || c.shards[id] == nil {
 			continue
 		}
-		if p := c.groups[id].aside.blocker(); p != nil {
+		if p := c.shards[id].aside.blocker(); p != nil {
 			p.stopDeferring(now, c)
-			return id, p.group.route.Lost()
+			return id, p.shard.route.Lost()
 		}
 	}
-	if _, full := limit.reached(c, groups); !full {
+	if _, full := limit.reached(c, shards); !full {
 		return 0, true
 	}
-	blocker := c.setAside(now, times.LateAfter, func(g wire.GroupID) bool { return slices.Contains(groups, g) })
-	at, full := limit.reached(c, groups)
+	blocker := c.setAside(now, times.LateAfter, func(g wire.ShardID) bool { return slices.Contains(shards, g) })
+	at, full := limit.reached(c, shards)
 	if full && blocker != nil {
-		return blocker.group.id, blocker.group.route.Lost()
+		return blocker.shard.id, blocker.shard.route.Lost()
 	}
 	return at, !full
 }
 
-// reached returns one of some groups at which a further transaction would exceed the limits.
-func (l limits) reached(c *Coordinator, groups []wire.GroupID) (at wire.GroupID, full bool) {
+// reached returns one of some shards at which a further transaction would exceed the limits.
+func (l limits) reached(c *Coordinator, shards []wire.ShardID) (at wire.ShardID, full bool) {
 	unsent := c.awaitingSession
 	if len(c.unfinished)+unsent >= l.open || c.nextSeq-c.lowWaterMark() >= uint64(l.span) {
-		return groups[0], true
+		return shards[0], true
 	}
 	if c.launched.len()+unsent < l.records {
 		return 0, false
 	}
-	for _, id := range groups {
-		if g := c.groups[id]; g != nil && g.records+len(g.waiting) >= l.records {
+	for _, id := range shards {
+		if g := c.shards[id]; g != nil && g.records+len(g.waiting) >= l.records {
 			return id, true
 		}
 	}
 	return 0, false
 }
 
-// StuckAt returns the [route.Group.Stuck] of a group.
-func (c *Coordinator) StuckAt(now wire.Time, id wire.GroupID) wire.Duration {
-	if g := c.groups[id]; g != nil {
+// StuckAt returns the [route.Shard.Stuck] of a shard.
+func (c *Coordinator) StuckAt(now wire.Time, id wire.ShardID) wire.Duration {
+	if g := c.shards[id]; g != nil {
 		return g.route.Stuck(now)
 	}
 	return 0
@@ -162,7 +162,7 @@ func (q *txnQueue) stuck(now wire.Time, after wire.Duration) bool {
 	}
 	t := q.first()
 	for i := range t.participants {
-		if t.participants[i].group.route.Lost() {
+		if t.participants[i].shard.route.Lost() {
 			return true
 		}
 	}

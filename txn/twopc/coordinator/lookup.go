@@ -31,7 +31,7 @@ type lookup struct {
 }
 
 func (c *Coordinator) startLookup(now wire.Time, token uint64, id txn.ID) {
-	groups, err := c.layout.OwnersSince(slots.All(), 1)
+	shards, err := c.layout.OwnersSince(slots.All(), 1)
 	if errors.Is(err, slots.ErrMoving) {
 		c.suspend(now, token, noOwner)
 		return
@@ -42,9 +42,9 @@ func (c *Coordinator) startLookup(now wire.Time, token uint64, id txn.ID) {
 	}
 	c.operations[token] = operation{lookup: l}
 	c.lookups[id] = append(c.lookups[id], l)
-	for _, g := range groups {
+	for _, g := range shards {
 		req := c.pool.getRequest()
-		req.Kind, req.Group, req.lookup = wire.KindResolve, c.group(g).route, l
+		req.Kind, req.Shard, req.lookup = wire.KindResolve, c.shard(g).route, l
 		req.Held, req.version = true, c.layout.Version(g)
 		req.Body = twopc.ResolveBody.Append(req.Body, &twopc.Resolve{ID: id, Credential: c.cfg.Credential, Ownership: req.version})
 		l.requests = append(l.requests, req)
@@ -69,7 +69,7 @@ func (c *Coordinator) endLookup(l *lookup, done Completion) {
 
 func (c *Coordinator) cancelLookup(l *lookup) {
 	cause := firstCause(l.requests)
-	c.endLookup(l, Completion{Result: ResultUnknown, Group: cause.Group, Cause: cause})
+	c.endLookup(l, Completion{Result: ResultUnknown, Shard: cause.Group, Cause: cause})
 }
 
 // onOtherClient handles a shard's answer about another client's transaction.
@@ -84,7 +84,7 @@ func (c *Coordinator) onOtherClient(now wire.Time, from Target, r *txn.TxnReply)
 }
 
 func (c *Coordinator) onLookup(now wire.Time, l *lookup, from Target, r *txn.TxnReply) {
-	req := l.request(from.Group)
+	req := l.request(from.Shard)
 	if req == nil {
 		c.ignore(IgnoredLate)
 		return
@@ -92,11 +92,11 @@ func (c *Coordinator) onLookup(now wire.Time, l *lookup, from Target, r *txn.Txn
 	req.Answered(now, from.Replica)
 	switch r.Status {
 	case txn.StatusCommitted:
-		c.endLookup(l, Completion{Result: ResultCommitted, Time: r.Time, Group: from.Group})
+		c.endLookup(l, Completion{Result: ResultCommitted, Time: r.Time, Shard: from.Shard})
 	case txn.StatusNo, txn.StatusAborted:
-		c.endLookup(l, Completion{Result: ResultConflict, Key: r.Key, Group: from.Group})
+		c.endLookup(l, Completion{Result: ResultConflict, Key: r.Key, Shard: from.Shard})
 	case txn.StatusYes:
-		req.Cause = Cause{Group: from.Group, Status: r.Status, Detail: "its participants are about to settle it"}
+		req.Cause = Cause{Group: from.Shard, Status: r.Status, Detail: "its participants are about to settle it"}
 		c.sender.Postpone(now, &req.Request, times.RecoveryPause)
 	case txn.StatusRefused, txn.StatusNone:
 		c.onNoRecord(l, req, r.Status)
@@ -122,9 +122,9 @@ func (c *Coordinator) onNoRecord(l *lookup, req *request, status txn.Status) {
 	}
 }
 
-func (l *lookup) request(g wire.GroupID) *request {
+func (l *lookup) request(g wire.ShardID) *request {
 	for _, req := range l.requests {
-		if req.Group.ID == g {
+		if req.Shard.ID == g {
 			return req
 		}
 	}
@@ -134,7 +134,7 @@ func (l *lookup) request(g wire.GroupID) *request {
 // lookupRequest returns the unanswered request that a refusal belongs to, or nil.
 func (c *Coordinator) lookupRequest(id txn.ID, from Target) *request {
 	for _, l := range c.lookups[id] {
-		if req := l.request(from.Group); req != nil && req.SentTo() == from.Replica {
+		if req := l.request(from.Shard); req != nil && req.SentTo() == from.Replica {
 			return req
 		}
 	}

@@ -25,10 +25,10 @@ func (c *Coordinator) CommitMerged(now wire.Time, token uint64, works []txn.Work
 func (c *Coordinator) MayMergeSums(now wire.Time, work *txn.Work) bool {
 	parts := c.split(work)
 	return len(parts) > 1 && !slices.ContainsFunc(parts, func(p Part) bool {
-		if _, down := c.Down(now, ClassWrite, p.Group); down {
+		if _, down := c.Down(now, ClassWrite, p.Shard); down {
 			return true
 		}
-		return c.unusable(p.Group) || !c.group(p.Group).ready(now, c.cfg.SessionIdle, false)
+		return c.unusable(p.Shard) || !c.shard(p.Shard).ready(now, c.cfg.SessionIdle, false)
 	})
 }
 
@@ -42,7 +42,7 @@ func (c *Coordinator) CommitMergedInTurn(now wire.Time, token uint64, works []tx
 		return
 	}
 	parts, numbers := c.splitMerged(works)
-	if slices.ContainsFunc(parts, func(p Part) bool { return c.unusable(p.Group) }) {
+	if slices.ContainsFunc(parts, func(p Part) bool { return c.unusable(p.Shard) }) {
 		c.complete(Completion{Token: token, Result: ResultMoved})
 		return
 	}
@@ -57,19 +57,19 @@ func (c *Coordinator) CommitMergedInTurn(now wire.Time, token uint64, works []tx
 	c.proceed(now, t)
 }
 
-// splitMerged returns the union of works by shard, in ascending order of group, and the numbers of
+// splitMerged returns the union of works by shard, in ascending order of shard, and the numbers of
 // the writes at each. The lists of all shards share one allocation for each type.
 func (c *Coordinator) splitMerged(works []txn.Work) ([]Part, []txn.Parts) {
 	type share struct {
-		group         wire.GroupID
+		shard         wire.ShardID
 		reads, writes int
 	}
 	shares, total := make([]share, 0, 8), share{}
 	find := func(key []byte) int {
 		g := c.owner(key)
-		i, found := slices.BinarySearchFunc(shares, g, func(s share, g wire.GroupID) int { return cmp.Compare(s.group, g) })
+		i, found := slices.BinarySearchFunc(shares, g, func(s share, g wire.ShardID) int { return cmp.Compare(s.shard, g) })
 		if !found {
-			shares = slices.Insert(shares, i, share{group: g})
+			shares = slices.Insert(shares, i, share{shard: g})
 		}
 		return i
 	}
@@ -91,7 +91,7 @@ func (c *Coordinator) splitMerged(works []txn.Work) ([]Part, []txn.Parts) {
 	parts, numbers := make([]Part, len(shares)), make([]txn.Parts, len(shares))
 	reads, writes, all := make([]txn.Read, total.reads), make([]txn.Write, total.writes), make(txn.Parts, total.writes)
 	for i, s := range shares {
-		parts[i] = Part{s.group, txn.Work{Reads: carve(&reads, s.reads), Writes: carve(&writes, s.writes)}}
+		parts[i] = Part{s.shard, txn.Work{Reads: carve(&reads, s.reads), Writes: carve(&writes, s.writes)}}
 		numbers[i] = carve(&all, s.writes)
 	}
 	for i := range works {
@@ -142,7 +142,7 @@ func (c *Coordinator) Leave(token uint64) (done Completion, sent bool) {
 		return Completion{Token: token, Result: ResultCancelled}, false
 	}
 	cause := t.lastCause()
-	done = Completion{Token: token, Result: ResultCancelled, Group: cause.Group, Cause: cause}
+	done = Completion{Token: token, Result: ResultCancelled, Shard: cause.Group, Cause: cause}
 	if t.stage == stageNew {
 		return done, false
 	}

@@ -141,7 +141,7 @@ func TestMergedTransactions(t *testing.T) {
 
 func TestLeavingBeforeAnythingIsSent(t *testing.T) {
 	c, k := merging(t)
-	c.group(0).session = 0
+	c.shard(0).session = 0
 	c.CommitMerged(0, 1, []txn.Work{putWork(k[0][0]), putWork(k[0][1])})
 	for _, token := range []uint64{1, 2} { // 2 is no operation
 		if done, sent := c.Leave(token); sent || done.Result != ResultCancelled || done.ID != (txn.ID{}) {

@@ -40,7 +40,7 @@ func (s *bankClient) start() {
 	b.started++
 	s.incarnation, s.answers, s.onDone = b.started, map[uint64]int{}, nil
 	s.c = New(Config{
-		Client: txn.ClientID(b.started), Map: b.keys, Replicas: func(wire.GroupID) int { return bankReplicas },
+		Client: txn.ClientID(b.started), Map: b.keys, Replicas: func(wire.ShardID) int { return bankReplicas },
 		Rand: rand.New(rand.NewPCG(b.rand.Uint64(), 1)), SessionIdle: b.sessions / 4, Secret: [32]byte{byte(b.started), byte(b.started >> 8), 1},
 	})
 }

@@ -86,7 +86,7 @@ func bankAddr(index, incarnation int) wire.Addr {
 
 // shardAddr returns the address of a replica.
 func shardAddr(t Target) wire.Addr {
-	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 1, byte(t.Group)}), uint16(t.Replica))
+	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 1, byte(t.Shard)}), uint16(t.Replica))
 }
 
 func account(i int) []byte { return fmt.Appendf(nil, "account/%d", i) }
@@ -110,8 +110,8 @@ func newBank(t checker, seed, trouble uint64, clients int) *bank {
 func (b *bank) open(sessions wire.Duration, clients int) {
 	b.sessions = sessions
 	for g := range b.shards {
-		p := newTestShard(wire.GroupID(g), b.keys, leader.Config{
-			SessionTimeout: b.sessions, Replicas: func(wire.GroupID) int { return bankReplicas },
+		p := newTestShard(wire.ShardID(g), b.keys, leader.Config{
+			SessionTimeout: b.sessions, Replicas: func(wire.ShardID) int { return bankReplicas },
 		})
 		p.Lead(b.now, 0)
 		b.shards[g] = &bankShard{p, 0}
@@ -189,7 +189,7 @@ func (b *bank) deliver() {
 
 // arrive delivers a request to a replica. Followers refuse it.
 func (b *bank) arrive(p packet) {
-	s := b.shards[p.target.Group]
+	s := b.shards[p.target.Shard]
 	if p.target.Replica != s.leader() {
 		b.notHere(p, s.view)
 		return
@@ -209,7 +209,7 @@ func (s *bankShard) take(now wire.Time, p *packet) {
 func (s *bankShard) leader() wire.ReplicaID { return wire.ReplicaID(s.view % bankReplicas) }
 
 func (b *bank) notHere(p packet, view wire.View) {
-	other := &bankShard{newTestShard(p.target.Group, b.keys, leader.Config{}), view}
+	other := &bankShard{newTestShard(p.target.Shard, b.keys, leader.Config{}), view}
 	other.Follow(view)
 	other.take(b.now, &p)
 	for _, r := range other.Ready().Replies {
@@ -222,10 +222,10 @@ func (b *bank) log(s *bankShard) {
 	for {
 		r := s.Ready()
 		for _, a := range r.Replies {
-			b.put(packet{target: Target{Group: s.state.Group(), Replica: s.leader()}, asker: a.To, back: true, kind: a.Kind, body: bytes.Clone(a.Body)})
+			b.put(packet{target: Target{Shard: s.state.Shard(), Replica: s.leader()}, asker: a.To, back: true, kind: a.Kind, body: bytes.Clone(a.Body)})
 		}
 		for _, m := range r.Ask {
-			b.put(packet{target: m.To, asker: shardAddr(Target{Group: s.state.Group(), Replica: s.leader()}), kind: m.Kind, body: m.Body})
+			b.put(packet{target: m.To, asker: shardAddr(Target{Shard: s.state.Shard(), Replica: s.leader()}), kind: m.Kind, body: m.Body})
 		}
 		s.Confirmed(r.Confirm.Number)
 		if len(r.Propose) == 0 && r.Confirm.Reads == 0 {
@@ -335,7 +335,7 @@ func (b *bank) audit() {
 	}
 	for _, s := range b.shards {
 		if left := s.state.Prepared(); len(left) > 0 || s.Stats().Alarms > 0 || s.Stats().Unreadable > 0 {
-			b.t.Errorf("%v: prepared %v, alarms %d, unreadable %d", s.state.Group(), left, s.Stats().Alarms, s.Stats().Unreadable)
+			b.t.Errorf("%v: prepared %v, alarms %d, unreadable %d", s.state.Shard(), left, s.Stats().Alarms, s.Stats().Unreadable)
 		}
 	}
 }

@@ -12,7 +12,7 @@ func TestALockedMomentIsNotStamped(t *testing.T) {
 	c, _ := early(t)
 	all := txn.Work{Ranges: []txn.Range{{}}}
 	c.LockedMoment(0, 1, []Part{{Work: all}})
-	c.LockedMoment(0, 2, []Part{{Work: all}, {Group: 1, Work: all}})
+	c.LockedMoment(0, 2, []Part{{Work: all}, {Shard: 1, Work: all}})
 	var s txn.Submit
 	var p twopc.Prepare
 	sent := c.Ready().Send

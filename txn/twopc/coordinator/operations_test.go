@@ -21,8 +21,8 @@ func TestSums(t *testing.T) {
 	for _, recovered := range []bool{false, true} {
 		c, keys := early(t)
 		c.Commit(0, 1, addWork(keys...))
-		reply := func(g wire.GroupID, status txn.Status) {
-			c.Step(0, Target{Group: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: status, Sums: []int64{10 + int64(g)}}))
+		reply := func(g wire.ShardID, status txn.Status) {
+			c.Step(0, Target{Shard: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: status, Sums: []int64{10 + int64(g)}}))
 		}
 		if recovered {
 			reply(1, txn.StatusCommitted)

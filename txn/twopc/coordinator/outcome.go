@@ -36,27 +36,27 @@ func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 	p.vote = voteAborted
 	p.excuse()
 	c.dropRequest(p)
-	t.abortedBy = p.group.id
+	t.abortedBy = p.shard.id
 	t.endVoting(c)
 	t.enter(stageAborting)
 	if t.reported == 0 {
 		c.ways.countTime(now, t)
 	}
 	if c.refusedByLog(p, r) {
-		t.rejected = wrongShard(p.group.id)
-		c.refusedVersion(now, p.group.id, p.version)
+		t.rejected = wrongShard(p.shard.id)
+		c.refusedVersion(now, p.shard.id, p.version)
 	}
 	done := conflict(p, r)
 	t.explainWithdrawal(&done, r)
 	if done.Cause != (Cause{}) {
 		t.cause = done.Cause
 	} else if t.rejected != (Cause{}) {
-		done.Result, done.Group = ResultRejected, t.rejected.Group
+		done.Result, done.Shard = ResultRejected, t.rejected.Group
 		t.cause = t.rejected
 	}
 	c.setOutcome(t, done)
 	if t.needsNoRecords() {
-		t.leaveGroups()
+		t.leaveShards()
 		c.aside += c.launched.raiseMark(&c.pool)
 	}
 	c.askAll(now, t, wire.KindAbort)
@@ -64,13 +64,13 @@ func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 
 // conflict returns what the caller learns from a participant that does not vote yes.
 func conflict(p *participant, r *txn.TxnReply) Completion {
-	done := Completion{Result: ResultConflict, Key: r.Key, Group: p.group.id, Failure: r.Failure, Blocked: r.Blocked}
+	done := Completion{Result: ResultConflict, Key: r.Key, Shard: p.shard.id, Failure: r.Failure, Blocked: r.Blocked}
 	if r.Failure == txn.FailureDenied {
-		done.Result, done.Cause = ResultRejected, Cause{Group: p.group.id, Reason: txn.ReasonDenied, Detail: string(r.Denial)}
+		done.Result, done.Cause = ResultRejected, Cause{Group: p.shard.id, Reason: txn.ReasonDenied, Detail: string(r.Denial)}
 	} else if r.Failure != 0 {
 		done.Result = ResultFailed
 	} else if r.Stranded {
-		done.Cause = route.Stranded(p.group.id, r.Awaits)
+		done.Cause = route.Stranded(p.shard.id, r.Awaits)
 	}
 	return done
 }
@@ -81,8 +81,8 @@ func (c *Coordinator) becomeUncertain(now wire.Time, p *participant, status txn.
 	t := p.transaction
 	p.vote = voteNoRecord
 	c.dropRequest(p)
-	t.abortedBy = p.group.id
-	t.cause = Cause{Group: p.group.id, Status: status}
+	t.abortedBy = p.shard.id
+	t.cause = Cause{Group: p.shard.id, Status: status}
 	t.endVoting(c)
 	t.enter(stageUncertain)
 	c.askAll(now, t, wire.KindResolve)
@@ -114,7 +114,7 @@ func (c *Coordinator) finishIfDone(t *transaction) {
 		}
 	}
 	if t.outcome.Result == 0 { // no participant has a record, or the sums were not known
-		done := Completion{Result: ResultUnknown, Group: t.cause.Group}
+		done := Completion{Result: ResultUnknown, Shard: t.cause.Group}
 		if sums, ok := t.sums(); ok && t.stage == stageCommitting {
 			done = Completion{Result: ResultCommitted, Time: t.time, Sums: sums}
 		} else if t.neverVoted {
@@ -129,7 +129,7 @@ func (c *Coordinator) finishIfDone(t *transaction) {
 func (c *Coordinator) retire(t *transaction) {
 	t.endVoting(c)
 	if !t.needsNoRecords() {
-		t.leaveGroups()
+		t.leaveShards()
 	}
 	t.enter(stageFinished)
 	delete(c.unfinished, t.seq)
@@ -139,13 +139,13 @@ func (c *Coordinator) retire(t *transaction) {
 	c.aside += c.launched.raiseMark(&c.pool)
 }
 
-// leaveGroups records that no group has to keep the transaction, or its session, any more.
-func (t *transaction) leaveGroups() {
+// leaveShards records that no shard has to keep the transaction, or its session, any more.
+func (t *transaction) leaveShards() {
 	for i := range t.participants {
 		p := &t.participants[i]
-		p.group.unfinished--
+		p.shard.unfinished--
 		if t.aside {
-			p.group.aside.remove(p)
+			p.shard.aside.remove(p)
 		}
 	}
 	t.aside = false
@@ -157,7 +157,7 @@ func (q *txnQueue) raiseMark(free *pool) (unfinished int) {
 	for q.len() > 0 && (q.first().stage == stageFinished || q.first().needsNoRecords()) {
 		below := q.pop()
 		for i := range below.participants {
-			below.participants[i].group.records--
+			below.participants[i].shard.records--
 			if below.participants[i].request != nil && below.stage == stageFinished {
 				panic("coordinator: a finished transaction has an unanswered request")
 			}
@@ -181,7 +181,7 @@ func (c *Coordinator) setOutcome(t *transaction, done Completion) {
 	}
 	t.outcome = done
 	for i := range t.participants {
-		t.participants[i].group.undecided--
+		t.participants[i].shard.undecided--
 	}
 	missed := t.left // by a caller
 	if t.reported != 0 {
@@ -221,7 +221,7 @@ func (c *Coordinator) cancelTransaction(now wire.Time, t *transaction, cause Cau
 		c.abandon(t, ResultCancelled, cause)
 		return
 	}
-	c.complete(Completion{Token: t.token, ID: c.id(t), Result: ResultUnknown, Group: cause.Group, Cause: cause})
+	c.complete(Completion{Token: t.token, ID: c.id(t), Result: ResultUnknown, Shard: cause.Group, Cause: cause})
 	if t.stage != stageVoting {
 		return // the participants are being asked already
 	}
@@ -276,7 +276,7 @@ func (c *Coordinator) cancelOutcome(token uint64, t *transaction) {
 		t.askers = slices.Delete(t.askers, i, i+1)
 	}
 	cause := t.lastCause()
-	c.complete(Completion{Token: token, ID: c.id(t), Result: ResultUnknown, Group: cause.Group, Cause: cause})
+	c.complete(Completion{Token: token, ID: c.id(t), Result: ResultUnknown, Shard: cause.Group, Cause: cause})
 }
 
 // outcomes keeps the latest outcomes of transactions whose callers did not get them.

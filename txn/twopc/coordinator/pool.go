@@ -153,14 +153,14 @@ func (p *pool) getTxnReply() *txn.TxnReply {
 	return &p.txnReply
 }
 
-// keyPart returns the part of a group, and adds it if it is missing.
-func (p *pool) keyPart(g wire.GroupID) *keyPart {
-	i := slices.IndexFunc(p.keyParts, func(part keyPart) bool { return part.group == g })
+// keyPart returns the part of a shard, and adds it if it is missing.
+func (p *pool) keyPart(g wire.ShardID) *keyPart {
+	i := slices.IndexFunc(p.keyParts, func(part keyPart) bool { return part.shard == g })
 	if i < 0 {
 		i = len(p.keyParts)
 		p.keyParts = slices.Grow(p.keyParts, 1)[:i+1]
 		part := &p.keyParts[i]
-		*part = keyPart{group: g, keys: part.keys[:0], slots: part.slots[:0]}
+		*part = keyPart{shard: g, keys: part.keys[:0], slots: part.slots[:0]}
 	}
 	return &p.keyParts[i]
 }

@@ -18,7 +18,7 @@ func TestRequestsAreRepeatedWithAProof(t *testing.T) {
 	if sent := c.Ready().Send; len(sent) != 3 || sent[0].Proof != 0 {
 		t.Fatalf("%+v", sent)
 	}
-	from := Target{Group: 0, Replica: 0}
+	from := Target{Shard: 0, Replica: 0}
 	c.Proved(1, from, wire.KindChallenge, 77)
 	sent := c.Ready().Send
 	if len(sent) != 3 {
@@ -38,7 +38,7 @@ func TestRequestsAreRepeatedWithAProof(t *testing.T) {
 		t.Errorf("another group is asked with %+v", sent)
 	}
 	// A replica with other proofs does not invalidate the proof for the first one.
-	c.Proved(4, Target{Group: 1, Replica: 0}, wire.KindChallenge, 88)
+	c.Proved(4, Target{Shard: 1, Replica: 0}, wire.KindChallenge, 88)
 	if sent := c.Ready().Send; len(sent) != 1 || sent[0].Proof != 88 {
 		t.Errorf("repeated as %+v", sent)
 	}

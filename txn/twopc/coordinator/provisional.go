@@ -6,7 +6,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// Provisional votes. A leader sends its final vote when the disks of its group have it, and a
+// Provisional votes. A leader sends its final vote when the disks of its shard have it, and a
 // provisional one before. The caller gets its answer from the provisional votes. Commit, Abort and
 // the low-water mark follow only the final ones: a power cut can take a provisional vote from one
 // participant while the others keep running.

@@ -20,9 +20,9 @@ func voting(t *testing.T) (c *Coordinator, keys []string) {
 }
 
 // hears steps an answer about transaction 4, and returns what follows.
-func hears(c *Coordinator, g wire.GroupID, r txn.TxnReply) (sent []wire.Kind, done []Completion) {
+func hears(c *Coordinator, g wire.ShardID, r txn.TxnReply) (sent []wire.Kind, done []Completion) {
 	r.ID = txn.ID{Client: 0xc, Seq: 4}
-	c.Step(0, Target{Group: g}, wire.KindTxnReply, enc(&r))
+	c.Step(0, Target{Shard: g}, wire.KindTxnReply, enc(&r))
 	ready := c.Ready()
 	return sentKinds(&ready), slices.Clone(ready.Done)
 }
@@ -121,7 +121,7 @@ func TestACoordinatorSaysThatItCannotDecide(t *testing.T) {
 
 func TestARequestThatWaitsAtOneShardHurriesTheOthers(t *testing.T) {
 	yes, awaited := txn.TxnReply{Status: txn.StatusYes, Provisional: true}, txn.TxnReply{Status: txn.StatusYes, Provisional: true, Awaited: true}
-	for _, order := range [][2]wire.GroupID{{0, 1}, {1, 0}} {
+	for _, order := range [][2]wire.ShardID{{0, 1}, {1, 0}} {
 		c, _ := voting(t)
 		var all []wire.Kind
 		for _, g := range order {
@@ -138,7 +138,7 @@ func TestARequestThatWaitsAtOneShardHurriesTheOthers(t *testing.T) {
 // However long the disks take, the leader is not taken for dead, and gets few copies.
 func TestALeaderThatWaitsForDisksIsNotLeft(t *testing.T) {
 	c, _ := voting(t)
-	for g := range wire.GroupID(2) {
+	for g := range wire.ShardID(2) {
 		hears(c, g, txn.TxnReply{Status: txn.StatusYes})
 	}
 	copies := 0

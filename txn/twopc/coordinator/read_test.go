@@ -19,7 +19,7 @@ func beginRead(t *testing.T, c *Coordinator, linearizable bool, keys ...string) 
 	return func(applied, changed wire.Op) bool {
 		for g := range keys {
 			r := txn.ReadReply{Nonce: first + uint64(g), Values: make([]txn.Value, 1), Applied: applied, Changed: changed}
-			c.Step(0, Target{Group: wire.GroupID(g)}, wire.KindReadReply, enc(&r))
+			c.Step(0, Target{Shard: wire.ShardID(g)}, wire.KindReadReply, enc(&r))
 		}
 		done := c.Ready().Done
 		if len(done) != 1 || done[0].Result != ResultValues {

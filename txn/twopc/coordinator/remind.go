@@ -43,15 +43,15 @@ func (t *transaction) supervise(now wire.Time, c *Coordinator) {
 	}
 }
 
-// showLife sends one message to each group that may hold locks of the transaction. A group that has
+// showLife sends one message to each shard that may hold locks of the transaction. A shard that has
 // voted yes gets a Resolve, which changes nothing there.
 //
 // The votes of a far client come too late for that. Transaction recovery would begin meanwhile, and
-// make the last participant refuse. So until then the groups get copies of their Prepares.
+// make the last participant refuse. So until then the shards get copies of their Prepares.
 func (t *transaction) showLife(now wire.Time, c *Coordinator) {
 	for i := range t.participants {
 		p := &t.participants[i]
-		switch g := p.group; {
+		switch g := p.shard; {
 		case g.remindedAt == now:
 		case p.vote == voteYes || p.provisional:
 			g.remindedAt = now

@@ -17,7 +17,7 @@ func seemsSilent(t *testing.T) string {
 	c.Ready()
 	voteOf(c, 0, false)
 	var now, heard wire.Time
-	c.group(1).lateness.strikes = 3 // or the transaction would be withdrawn at once
+	c.shard(1).lateness.strikes = 3 // or the transaction would be withdrawn at once
 	for now < wire.Time(times.LateAfter<<3/2) {
 		now, _ = c.NextDeadline()
 		if now.Sub(heard) > times.SignOfLife {
@@ -25,7 +25,7 @@ func seemsSilent(t *testing.T) string {
 		}
 		c.Tick(now)
 		for _, m := range c.Ready().Send {
-			if m.To.Group != 0 {
+			if m.To.Shard != 0 {
 				continue
 			}
 			if m.Kind != wire.KindResolve || now.Sub(heard) < times.SignOfLife {

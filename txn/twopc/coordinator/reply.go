@@ -60,7 +60,7 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		c.onOtherClient(now, from, r)
 		return
 	}
-	g := c.groups[from.Group]
+	g := c.shards[from.Shard]
 	if g == nil {
 		c.ignore(IgnoredStranger)
 		return
@@ -81,7 +81,7 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		c.ignore(IgnoredLate)
 		return
 	}
-	p := t.participant(from.Group)
+	p := t.participant(from.Shard)
 	if p == nil {
 		c.ignore(IgnoredStranger)
 		return
@@ -100,7 +100,7 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		// if it has expired.
 		g.usedAt = max(g.usedAt, t.begun)
 		// A late reply may have a lower level. The level of another session means nothing, because
-		// a group that has lost its data begins at a lower level again.
+		// a shard that has lost its data begins at a lower level again.
 		g.level = max(g.level, r.Level)
 	}
 	if t.rank != 0 && c.operations[t.token].transaction == t && (r.Status == txn.StatusYes || r.Status == txn.StatusCommitted) {
@@ -139,7 +139,7 @@ func (c *Coordinator) onStatus(now wire.Time, p *participant, r *txn.TxnReply) {
 		c.onMismatch(p)
 	case txn.StatusFull:
 		if p.request != nil {
-			p.request.Cause = Cause{Group: p.group.id, Status: r.Status}
+			p.request.Cause = Cause{Group: p.shard.id, Status: r.Status}
 			c.sender.BackOff(now, &p.request.Request)
 		}
 	default:
@@ -183,7 +183,7 @@ func (c *Coordinator) onYes(now wire.Time, p *participant, r *txn.TxnReply) {
 	case t.stage == stageUncertain && t.lostState:
 		// Nobody knows the vote of the participant that lost its state. The others settle the
 		// transaction by transaction recovery.
-		p.request.Cause = Cause{Group: p.group.id, Status: r.Status, Detail: "a participant has lost its data; the others are about to settle the transaction"}
+		p.request.Cause = Cause{Group: p.shard.id, Status: r.Status, Detail: "a participant has lost its data; the others are about to settle the transaction"}
 		c.sender.Postpone(now, &p.request.Request, times.RecoveryPause)
 	case t.stage == stageUncertain && p.request.Kind == wire.KindResolve:
 		// It is prepared here and never will be where there is no record, so it must abort. This
@@ -237,8 +237,8 @@ func (c *Coordinator) onCommitted(now wire.Time, p *participant, r *txn.TxnReply
 // the outcome and forgotten it.
 func (c *Coordinator) onMissing(now wire.Time, p *participant, status txn.Status) {
 	t := p.transaction
-	if status == txn.StatusExpired && p.group.session == p.session {
-		p.group.session = 0 // the next transaction opens a new one
+	if status == txn.StatusExpired && p.shard.session == p.session {
+		p.shard.session = 0 // the next transaction opens a new one
 	}
 	switch t.stage {
 	case stageVoting:
@@ -263,8 +263,8 @@ func (c *Coordinator) onMissing(now wire.Time, p *participant, status txn.Status
 // it.
 func (c *Coordinator) onLostState(now wire.Time, p *participant) {
 	t := p.transaction
-	if p.group.session == p.session {
-		p.group.session = 0 // the next transaction opens a new one
+	if p.shard.session == p.session {
+		p.shard.session = 0 // the next transaction opens a new one
 	}
 	switch {
 	case t.stage == stageVoting && p.vote == voteYes:
@@ -285,8 +285,8 @@ func (c *Coordinator) onMismatch(p *participant) {
 		c.ignore(IgnoredContradiction)
 		return
 	}
-	t.cause = Cause{Group: p.group.id, Status: txn.StatusMismatch, Detail: "another client has the same ID"}
-	c.setOutcome(t, Completion{Result: ResultMismatch, Group: p.group.id})
+	t.cause = Cause{Group: p.shard.id, Status: txn.StatusMismatch, Detail: "another client has the same ID"}
+	c.setOutcome(t, Completion{Result: ResultMismatch, Shard: p.shard.id})
 	for i := range t.participants {
 		c.dropRequest(&t.participants[i])
 	}

@@ -10,13 +10,13 @@ import (
 	"github.com/anodekv/anode/txn/route"
 )
 
-// request is one request to one group. At most one of read, lookup, participant and prober is set.
+// request is one request to one shard. At most one of read, lookup, participant and prober is set.
 // All are nil if the request opens or ends a session.
 type request struct {
 	route.Request
 	nonce uint64 // of reads and validations
-	group *group // of the same
-	// known is the group's applied op as it was known before any request of the read was sent.
+	shard *shard // of the same
+	// known is the shard's applied op as it was known before any request of the read was sent.
 	known wire.Op
 	// version is the ownership version that the request names.
 	version wire.Op
@@ -42,7 +42,7 @@ func firstCause(requests []*request) Cause {
 			return req.Cause
 		}
 	}
-	return Cause{Group: requests[0].Group.ID, Silent: true}
+	return Cause{Group: requests[0].Shard.ID, Silent: true}
 }
 
 // release forgets a request that is answered or whose answer is no longer needed.
@@ -52,7 +52,7 @@ func (c *Coordinator) release(req *request) {
 		delete(c.requests, req.nonce)
 	}
 	if len(req.short.answer) > 0 {
-		c.group(req.Group.ID).confirming.drop(req)
+		c.shard(req.Shard.ID).confirming.drop(req)
 	}
 	c.pool.putRequest(req)
 }
@@ -66,14 +66,14 @@ func (c *Coordinator) onRefusal(now wire.Time, from Target, body []byte) {
 		return
 	}
 	req := c.refusedRequest(from, &r)
-	if req == nil || req.Kind != r.Kind || req.Group.ID != from.Group {
+	if req == nil || req.Kind != r.Kind || req.Shard.ID != from.Shard {
 		c.ignore(IgnoredStale)
 		return
 	}
 	switch {
 	case r.AnswerBytes > 0 && req.read != nil:
 		req.Answered(now, from.Replica)
-		c.endRead(req.read, Completion{Result: ResultOverloaded, Group: from.Group, AnswerBytes: int(r.AnswerBytes)})
+		c.endRead(req.read, Completion{Result: ResultOverloaded, Shard: from.Shard, AnswerBytes: int(r.AnswerBytes)})
 	case !c.sender.Refused(now, &req.Request, from.Replica, &r):
 		c.rejected(now, req)
 	case r.Reason == txn.ReasonDataLoss:
@@ -99,12 +99,12 @@ func (t *transaction) abortIfOverloaded(now wire.Time, c *Coordinator) {
 	}
 }
 
-// dataLost completes the operations that wait for a request to a group that has lost its data. The
+// dataLost completes the operations that wait for a request to a shard that has lost its data. The
 // request goes on, if it is not a read.
 func (c *Coordinator) dataLost(now wire.Time, req *request) {
-	switch g := c.groups[req.Group.ID]; {
+	switch g := c.shards[req.Shard.ID]; {
 	case req.read != nil:
-		c.endRead(req.read, Completion{Result: ResultRejected, Group: req.Group.ID, Cause: req.Cause})
+		c.endRead(req.read, Completion{Result: ResultRejected, Shard: req.Shard.ID, Cause: req.Cause})
 	case req.prober != nil:
 		req.prober.probed(now, c, req.Cause)
 	case req == g.opening:
@@ -125,11 +125,11 @@ func (c *Coordinator) refusedRequest(from Target, r *txn.Refusal) *request {
 	case wire.KindSetUser, wire.KindSetGate:
 		return c.requests[r.ID.Seq]
 	case wire.KindOpenSession:
-		if g := c.groups[from.Group]; g != nil && r.ID.Seq == g.first {
+		if g := c.shards[from.Shard]; g != nil && r.ID.Seq == g.first {
 			return g.opening
 		}
 	case wire.KindEndSession:
-		if g := c.groups[from.Group]; g != nil && r.ID.Seq == g.first {
+		if g := c.shards[from.Shard]; g != nil && r.ID.Seq == g.first {
 			return g.ending
 		}
 	default:
@@ -137,7 +137,7 @@ func (c *Coordinator) refusedRequest(from Target, r *txn.Refusal) *request {
 			return c.lookupRequest(r.ID, from)
 		}
 		if t := c.unfinished[r.ID.Seq]; t != nil {
-			if p := t.participant(from.Group); p != nil {
+			if p := t.participant(from.Shard); p != nil {
 				return p.request
 			}
 		}
@@ -148,21 +148,21 @@ func (c *Coordinator) refusedRequest(from Target, r *txn.Refusal) *request {
 // rejected handles a refusal that will not change if the request is repeated.
 func (c *Coordinator) rejected(now wire.Time, req *request) {
 	if req.Cause.Reason == txn.ReasonWrongShard {
-		c.refusedVersion(now, req.Group.ID, req.version)
+		c.refusedVersion(now, req.Shard.ID, req.version)
 	}
 	switch {
 	case req.read != nil:
-		c.endRead(req.read, Completion{Result: ResultRejected, Group: req.Group.ID, Cause: req.Cause})
+		c.endRead(req.read, Completion{Result: ResultRejected, Shard: req.Shard.ID, Cause: req.Cause})
 	case req.prober != nil:
 		req.prober.probed(now, c, req.Cause)
 	case req.participant != nil && (req.Kind == wire.KindSubmit || req.Kind == wire.KindPrepare):
 		c.rejectTransaction(now, req.participant, req.Cause)
 	case req.Cause.Reason == txn.ReasonDenied && req.Kind == wire.KindOpenSession:
-		c.sessionDenied(c.groups[req.Group.ID])
+		c.sessionDenied(c.shards[req.Shard.ID])
 	case req.Cause.Reason == txn.ReasonDenied && req.lookup != nil: // only the question is denied
-		c.endLookup(req.lookup, Completion{Result: ResultUnknown, Group: req.Group.ID, Cause: req.Cause})
+		c.endLookup(req.lookup, Completion{Result: ResultUnknown, Shard: req.Shard.ID, Cause: req.Cause})
 	case req.Cause.Reason == txn.ReasonWrongShard && req.lookup != nil && c.moves.followed:
-		c.endLookup(req.lookup, Completion{Result: ResultRejected, Group: req.Group.ID, Cause: req.Cause})
+		c.endLookup(req.lookup, Completion{Result: ResultRejected, Shard: req.Shard.ID, Cause: req.Cause})
 	default:
 		// Sessions and outcomes must arrive in the end. An operator may repair what is wrong.
 		c.sender.BackOff(now, &req.Request)

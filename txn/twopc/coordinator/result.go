@@ -11,7 +11,7 @@ import (
 
 // These types of package route are part of the coordinator's interface.
 type (
-	// Target is one replica of one group.
+	// Target is one replica of one shard.
 	Target = route.Target
 	// Outgoing is a request to be sent.
 	Outgoing = route.Outgoing
@@ -23,7 +23,7 @@ type (
 type Ready struct {
 	Done []Completion
 	Send []Outgoing
-	// AskDirectory tells the owner to ask all nodes for the directory: a group has other members
+	// AskDirectory tells the owner to ask all nodes for the directory: a shard has other members
 	// or slots, or has not answered for a while. It is set only with [Config.Epoch], or after
 	// [Coordinator.SetLayout].
 	AskDirectory bool
@@ -104,18 +104,18 @@ type Completion struct {
 	Part int
 	// Pages is the result of a scan, in the order of the requested pages.
 	Pages []txn.ScanReply
-	// Key and Group say where a conflict was found, if that is known, or which operation failed.
+	// Key and Shard say where a conflict was found, if that is known, or which operation failed.
 	Key     []byte
-	Group   wire.GroupID
+	Shard   wire.ShardID
 	Failure txn.Failure
 	// Blocked is the same as in [txn.TxnReply].
 	Blocked bool
-	// Outage means that nothing was applied because Group does not serve. The same work can be sent
+	// Outage means that nothing was applied because Shard does not serve. The same work can be sent
 	// again when [Coordinator.Down] allows it.
 	Outage bool
 	// Reserved: other reads for update wait for this transaction to commit or validate.
 	Reserved bool
-	// Sums are the results of the additions: by group, and then in the order of the writes.
+	// Sums are the results of the additions: by shard, and then in the order of the writes.
 	Sums []int64
 	// Time is the commit timestamp.
 	Time txn.Timestamp

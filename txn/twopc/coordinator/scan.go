@@ -9,18 +9,18 @@ import (
 	"github.com/anodekv/anode/txn/route"
 )
 
-// Page requests one page of a scan from one group. The coordinator sets Nonce, Ownership, Asks and
+// Page requests one page of a scan from one shard. The coordinator sets Nonce, Ownership, Asks and
 // Small.
 type Page struct {
-	Group wire.GroupID
+	Shard wire.ShardID
 	// Replica is the replica whose copy is read, if Copy is set. Otherwise the leader answers.
 	Replica wire.ReplicaID
 	txn.ScanRequest
 }
 
-// Scan requests pages, at most one from each group. The completion contains them in the same order.
-// All groups hold keys of every range. So the caller asks all of them, merges the pages, and
-// requests the next page of a group when it has reached the end of the last one.
+// Scan requests pages, at most one from each shard. The completion contains them in the same order.
+// All shards hold keys of every range. So the caller asks all of them, merges the pages, and
+// requests the next page of a shard when it has reached the end of the last one.
 //
 // If all pages are linearizable, the completion may be [Completion.Consistent]. A transaction that
 // reads nothing but these pages then needs no validation, see pageIsCurrent.
@@ -32,9 +32,9 @@ func (c *Coordinator) Scan(now wire.Time, token uint64, pages []Page) {
 	rd := &read{token: token, consistent: true, span: short.Span{From: 1, To: c.ticks.now}}
 	rd.pages = make([]txn.ScanReply, len(pages))
 	for i := range pages {
-		req := c.addRequest(rd, wire.KindScan, pages[i].Group)
+		req := c.addRequest(rd, wire.KindScan, pages[i].Shard)
 		if pages[i].Copy {
-			req.Group = route.OnlyReplica(Target{Group: pages[i].Group, Replica: pages[i].Replica})
+			req.Shard = route.OnlyReplica(Target{Shard: pages[i].Shard, Replica: pages[i].Replica})
 		}
 		body := pages[i].ScanRequest
 		body.Nonce, body.Ownership, body.Asks = req.nonce, req.version, false
@@ -72,7 +72,7 @@ func (c *Coordinator) onPage(now wire.Time, from Target, body []byte) {
 	}
 	rd.pages[req.slots[0]] = r
 	rd.consistent = rd.consistent && pageIsCurrent(&r, req.known, len(rd.pages) == 1)
-	if g := c.group(from.Group); req.Group == g.route { // a copy may still await a rollback
+	if g := c.shard(from.Shard); req.Shard == g.route { // a copy may still await a rollback
 		c.ticks.learn(rd, g, confirmed && r.Linearizable, r.At.Op, r.Changed)
 	}
 	c.answered(now, req, from, ResultValues)

@@ -12,14 +12,14 @@ import (
 func beginScan(t *testing.T, c *Coordinator, shards int, r txn.ScanRequest) func(...txn.ScanReply) bool {
 	var pages []Page
 	for g := range shards {
-		pages = append(pages, Page{Group: wire.GroupID(g), ScanRequest: r})
+		pages = append(pages, Page{Shard: wire.ShardID(g), ScanRequest: r})
 	}
 	first := c.nonce + 1
 	c.Scan(0, first, pages)
 	return func(replies ...txn.ScanReply) bool {
 		for g := range replies {
 			replies[g].Nonce = first + uint64(g)
-			c.Step(0, Target{Group: wire.GroupID(g)}, wire.KindScanReply, enc(&replies[g]))
+			c.Step(0, Target{Shard: wire.ShardID(g)}, wire.KindScanReply, enc(&replies[g]))
 		}
 		done := c.Ready().Done
 		if len(done) != 1 || done[0].Result != ResultValues {

@@ -43,21 +43,21 @@ func newScenario() *scenario {
 func testConfig(seed uint64) Config {
 	return Config{
 		Client: 0xc, Map: topology.NewMap(4),
-		Replicas: func(wire.GroupID) int { return 3 },
+		Replicas: func(wire.ShardID) int { return 3 },
 		Rand:     rand.New(rand.NewPCG(seed, 0)),
 		Secret:   [32]byte{1},
 	}
 }
 
-// key returns a key of the group whose name begins with the given one.
+// key returns a key of the shard whose name begins with the given one.
 func (s *scenario) key(t *testing.T, written string) []byte {
-	group, name, ok := strings.Cut(written, "/")
+	shard, name, ok := strings.Cut(written, "/")
 	if !ok {
 		t.Fatalf("key %q is not written group/name", written)
 	}
 	for i := 0; ; i++ {
 		key := fmt.Sprintf("%s%d", name, i)
-		if s.c.cfg.Map.Of([]byte(key)) == topology.ID(number(t, group)) {
+		if s.c.cfg.Map.Of([]byte(key)) == topology.ID(number(t, shard)) {
 			s.keys[key] = written
 			return []byte(key)
 		}
@@ -152,7 +152,7 @@ func (s *scenario) work(t *testing.T, d *datadriven.TestData) (w txn.Work) {
 
 // answer delivers the answer of a replica.
 func (s *scenario) answer(t *testing.T, d *datadriven.TestData) {
-	from := Target{Group: wire.GroupID(arg(t, d, "g")), Replica: wire.ReplicaID(arg(t, d, "from"))}
+	from := Target{Shard: wire.ShardID(arg(t, d, "g")), Replica: wire.ReplicaID(arg(t, d, "from"))}
 	id := s.id(t, d)
 	nonce := uint64(s.c.cfg.Client) + arg(t, d, "nonce")
 	step := func(kind wire.Kind, v any) { s.c.Step(s.now, from, kind, wire.AppendValue(nil, v)) }
@@ -188,10 +188,10 @@ func (s *scenario) answer(t *testing.T, d *datadriven.TestData) {
 	}
 }
 
-// hash returns the hash of the proposal that a group has received.
+// hash returns the hash of the proposal that a shard has received.
 func (s *scenario) hash(from Target, id txn.ID) uint64 {
 	if t := s.c.unfinished[id.Seq]; t != nil {
-		return t.participant(from.Group).hash
+		return t.participant(from.Shard).hash
 	}
 	return 0
 }
@@ -318,7 +318,7 @@ func (s *scenario) printSent(b *strings.Builder, m *Outgoing) {
 	case *twopc.Prepare:
 		fmt.Fprintf(b, " seq=%d mark=%d members=", v.ID.Seq, v.LowWater)
 		for _, m := range v.Members {
-			fmt.Fprintf(b, "[%d session %d]", m.Group, m.Session)
+			fmt.Fprintf(b, "[%d session %d]", m.Shard, m.Session)
 		}
 		b.WriteString(s.describe(&v.Work))
 	case *twopc.Commit:

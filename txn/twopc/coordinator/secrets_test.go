@@ -31,7 +31,7 @@ func TestAShownSecretIsGoodForOneOutcome(t *testing.T) {
 	if err := twopc.CommitBody.Decode(commits[0].Body, &shown); err != nil || len(commits) != 2 || shown.Secret == (twopc.Secret{}) {
 		t.Fatalf("%+v, %v", commits, err)
 	}
-	other := b.shards[commits[1].To.Group]
+	other := b.shards[commits[1].To.Shard]
 	send := func(kind wire.Kind, body []byte) leader.Reply {
 		other.Request(0, alice, kind, body)
 		r := other.Ready()
@@ -45,7 +45,7 @@ func TestAShownSecretIsGoodForOneOutcome(t *testing.T) {
 		return r.Replies[0]
 	}
 	var refused txn.Refusal
-	r := send(wire.KindAbort, enc(&twopc.Abort{ID: shown.ID, Because: commits[0].To.Group, Secret: shown.Secret}))
+	r := send(wire.KindAbort, enc(&twopc.Abort{ID: shown.ID, Because: commits[0].To.Shard, Secret: shown.Secret}))
 	if txn.RefusalBody.Decode(r.Body, &refused) != nil || refused.Reason != txn.ReasonUnproven {
 		t.Errorf("an abort with the commit secret: %v %+v", r.Kind, refused)
 	}
@@ -81,7 +81,7 @@ func (b *bank) forge(read *packet) {
 	if read.back || !b.attacker || !b.fault() {
 		return
 	}
-	p := packet{target: Target{Group: wire.GroupID(b.rand.IntN(bankShards)), Replica: wire.ReplicaID(b.rand.IntN(bankReplicas))}, asker: bankAddr(0, 0)}
+	p := packet{target: Target{Shard: wire.ShardID(b.rand.IntN(bankShards)), Replica: wire.ReplicaID(b.rand.IntN(bankReplicas))}, asker: bankAddr(0, 0)}
 	var secret twopc.Secret
 	var id txn.ID
 	switch read.kind {
@@ -96,7 +96,7 @@ func (b *bank) forge(read *packet) {
 	default:
 		return
 	}
-	p.kind, p.body = wire.KindAbort, enc(&twopc.Abort{ID: id, Because: read.target.Group, Secret: secret})
+	p.kind, p.body = wire.KindAbort, enc(&twopc.Abort{ID: id, Because: read.target.Shard, Secret: secret})
 	if read.kind == wire.KindPrepare && b.rand.IntN(2) == 0 {
 		p.kind, p.body = wire.KindCommit, enc(&twopc.Commit{ID: id, Time: txn.Timestamp(b.now), Secret: secret})
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/anodekv/anode/txn/route"
 )
 
-// group is what the coordinator knows about one group, above all the client's session there.
-type group struct {
-	id    wire.GroupID
-	route *route.Group
+// shard is what the coordinator knows about one shard, above all the client's session there.
+type shard struct {
+	id    wire.ShardID
+	route *route.Shard
 	// applied is the highest op that an answer to a read has reported as applied.
 	applied    wire.Op
 	heard      short.Heard
@@ -24,8 +24,8 @@ type group struct {
 
 	// session is the op that opened the session, or 0 if there is none.
 	session    wire.Op
-	generation wire.Generation // of the group when it opened the session
-	level      wire.Level      // of the group in its last answer
+	generation wire.Generation // of the shard when it opened the session
+	level      wire.Level      // of the shard in its last answer
 	first      uint64          // the sequence number in the last OpenSession
 	usedAt     wire.Time       // when the session was last known to be valid
 	// deletesOnly means that the session admits only transactions that delete, because it takes a
@@ -48,9 +48,9 @@ type group struct {
 	// awaited has the last writes for whose locks requests have waited, see expectWaiters.
 	awaited [8]keyFilter
 
-	unfinished int // transactions that the group may still hold open
+	unfinished int // transactions that the shard may still hold open
 	undecided  int // those of them whose outcome this client does not know
-	// records counts the transactions above the low-water mark, because the group keeps a record of
+	// records counts the transactions above the low-water mark, because the shard keeps a record of
 	// each.
 	records int
 	aside   asideAt
@@ -58,23 +58,23 @@ type group struct {
 	lateness lateness
 }
 
-func (c *Coordinator) group(id wire.GroupID) *group {
-	g := c.groups[id]
+func (c *Coordinator) shard(id wire.ShardID) *shard {
+	g := c.shards[id]
 	if g == nil {
-		g = &group{id: id, route: c.sender.Group(id)}
-		c.groups[id] = g
+		g = &shard{id: id, route: c.sender.Shard(id)}
+		c.shards[id] = g
 	}
 	return g
 }
 
-// Level returns the feature level that a group has last reported. [Coordinator.Moment] makes it
+// Level returns the feature level that a shard has last reported. [Coordinator.Moment] makes it
 // report again.
-func (c *Coordinator) Level(id wire.GroupID) wire.Level { return c.group(id).level }
+func (c *Coordinator) Level(id wire.ShardID) wire.Level { return c.shard(id).level }
 
 // ready reports whether a transaction can use the session. A session that was idle for too long may
 // have expired, and then the outcome of the transaction would be unknown. But a new session would
 // end the old one, with the records from which this client has yet to learn an outcome.
-func (g *group) ready(now wire.Time, maxIdle wire.Duration, deletesOnly bool) bool {
+func (g *shard) ready(now wire.Time, maxIdle wire.Duration, deletesOnly bool) bool {
 	if g.session == 0 || g.opening != nil || g.deletesOnly && !deletesOnly {
 		return false
 	}
@@ -83,7 +83,7 @@ func (g *group) ready(now wire.Time, maxIdle wire.Duration, deletesOnly bool) bo
 
 // openSession requests a new session, unless this is under way. The sequence number in the request
 // is not used for anything else. Transactions that wait for the session get higher ones.
-func (c *Coordinator) openSession(now wire.Time, g *group, deletesOnly bool) {
+func (c *Coordinator) openSession(now wire.Time, g *shard, deletesOnly bool) {
 	if g.opening != nil {
 		return
 	}
@@ -95,7 +95,7 @@ func (c *Coordinator) openSession(now wire.Time, g *group, deletesOnly bool) {
 	c.nextSeq++
 	body := txn.OpenSession{Client: c.cfg.Client, First: g.first, DeletesOnly: deletesOnly, Credential: c.cfg.Credential, Salt: c.salt}
 	g.opening = c.pool.getRequest()
-	g.opening.Kind, g.opening.Group = wire.KindOpenSession, g.route
+	g.opening.Kind, g.opening.Shard = wire.KindOpenSession, g.route
 	g.opening.Body = txn.OpenSessionBody.Append(g.opening.Body, &body)
 	c.sender.Send(now, &g.opening.Request)
 }
@@ -103,7 +103,7 @@ func (c *Coordinator) openSession(now wire.Time, g *group, deletesOnly bool) {
 // awaitFloor asks again for a session that a shard has opened below [feature.Oldest]. Only a node
 // of an earlier release does that, and it could give a transaction another meaning. No transaction
 // goes without a session, so all other code can rely on that level.
-func (c *Coordinator) awaitFloor(now wire.Time, g *group, level wire.Level) {
+func (c *Coordinator) awaitFloor(now wire.Time, g *shard, level wire.Level) {
 	g.opening.Cause = Cause{Group: g.id, Reason: txn.ReasonNotReady, Detail: fmt.Sprintf(
 		"the shard is at feature level %d, and this client needs %d: upgrade and start all its nodes, and remove feature-level from their config files",
 		level, feature.Oldest)}
@@ -116,7 +116,7 @@ func (c *Coordinator) onSession(now wire.Time, from Target, body []byte) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
-	g := c.groups[from.Group]
+	g := c.shards[from.Shard]
 	if g == nil || r.Client != c.cfg.Client {
 		c.ignore(IgnoredStranger)
 		return
@@ -144,7 +144,7 @@ func (c *Coordinator) onSession(now wire.Time, from Target, body []byte) {
 }
 
 // releaseOpening releases an answered OpenSession.
-func (c *Coordinator) releaseOpening(g *group) {
+func (c *Coordinator) releaseOpening(g *shard) {
 	c.release(g.opening)
 	g.opening = nil
 }
@@ -159,7 +159,7 @@ func deletesFirst(t *transaction) int {
 // sessionRefused handles a shard that has no place for another session. Waiting transactions fail.
 // Those that only delete may have waited for an ordinary session. They try again and ask for a
 // reserved place.
-func (c *Coordinator) sessionRefused(now wire.Time, g *group, status txn.Status) {
+func (c *Coordinator) sessionRefused(now wire.Time, g *shard, status txn.Status) {
 	c.releaseOpening(g)
 	waiting := g.waiting
 	g.waiting = nil
@@ -176,7 +176,7 @@ func (c *Coordinator) sessionRefused(now wire.Time, g *group, status txn.Status)
 }
 
 // sessionDenied handles a shard that opens no session, because the credential is revoked.
-func (c *Coordinator) sessionDenied(g *group) {
+func (c *Coordinator) sessionDenied(g *shard) {
 	cause := g.opening.Cause
 	c.releaseOpening(g)
 	for len(g.waiting) > 0 {
@@ -184,7 +184,7 @@ func (c *Coordinator) sessionDenied(g *group) {
 	}
 }
 
-func noPlace(g *group, status txn.Status) Cause {
+func noPlace(g *shard, status txn.Status) Cause {
 	return Cause{Group: g.id, Status: status, Detail: "the shard has too many clients, or too many from the address of this one"}
 }
 
@@ -197,19 +197,19 @@ func noPlace(g *group, status txn.Status) Cause {
 // A late copy of an OpenSession opens another session, which stays unused and expires. Everything
 // else that is still on its way names a session that is closed, and is refused.
 func (c *Coordinator) End(now wire.Time) {
-	var groups []*group
-	for _, g := range c.groups {
+	var shards []*shard
+	for _, g := range c.shards {
 		settled := g.unfinished == 0
 		if g.session != 0 && g.opening == nil && len(g.waiting) == 0 && settled {
-			groups = append(groups, g)
+			shards = append(shards, g)
 		}
 	}
-	slices.SortFunc(groups, func(a, b *group) int { return cmp.Compare(a.id, b.id) })
-	for _, g := range groups {
+	slices.SortFunc(shards, func(a, b *shard) int { return cmp.Compare(a.id, b.id) })
+	for _, g := range shards {
 		body := txn.EndSession{Client: c.cfg.Client, First: g.first, Session: g.session, LowWater: c.lowWaterMark(), Credential: c.cfg.Credential}
 		g.session = 0
 		g.ending = c.pool.getRequest()
-		g.ending.Kind, g.ending.Group = wire.KindEndSession, g.route
+		g.ending.Kind, g.ending.Shard = wire.KindEndSession, g.route
 		g.ending.Body = txn.EndSessionBody.Append(g.ending.Body, &body)
 		c.sender.Send(now, &g.ending.Request)
 	}
@@ -220,7 +220,7 @@ func (c *Coordinator) End(now wire.Time) {
 // are being opened, which [Coordinator.End] cannot end yet.
 func (c *Coordinator) Ending() int {
 	n := 0
-	for _, g := range c.groups {
+	for _, g := range c.shards {
 		if g.ending != nil || g.opening != nil {
 			n++
 		}

@@ -50,7 +50,7 @@ func (c *Coordinator) IsFinishing(id txn.ID) bool {
 		return false
 	}
 	for i := range t.participants {
-		if t.participants[i].group.route.Lost() {
+		if t.participants[i].shard.route.Lost() {
 			return false
 		}
 	}
@@ -60,16 +60,16 @@ func (c *Coordinator) IsFinishing(id txn.ID) bool {
 // CauseOfTransaction returns the last obstacle of a transaction that [Coordinator.IsFinishing].
 func (c *Coordinator) CauseOfTransaction(id txn.ID) Cause { return c.unfinished[id.Seq].lastCause() }
 
-// MayMerge reports whether work, whose participants are groups, should be merged with others now.
-// All groups must take merged transactions, and have a session, so that it is sent at once. Work
+// MayMerge reports whether work, whose participants are shards, should be merged with others now.
+// All shards must take merged transactions, and have a session, so that it is sent at once. Work
 // that would be decided early stays alone: a merged transaction always waits for the logs.
-func (c *Coordinator) MayMerge(now wire.Time, groups []wire.GroupID, work *txn.Work) bool {
+func (c *Coordinator) MayMerge(now wire.Time, shards []wire.ShardID, work *txn.Work) bool {
 	early := c.cfg.takesShortWay(&c.ways.commits)
-	for _, id := range groups {
+	for _, id := range shards {
 		if c.unusable(id) {
 			return false
 		}
-		g := c.group(id)
+		g := c.shard(id)
 		if !g.ready(now, c.cfg.SessionIdle, false) || g.route.Lost() {
 			return false
 		}

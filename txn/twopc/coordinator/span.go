@@ -13,7 +13,7 @@ type ticks struct {
 
 // learn takes what an accepted answer says: its shard has applied an op, and its keys have not
 // changed after another one.
-func (t *ticks) learn(rd *read, g *group, confirmed bool, applied, changed wire.Op) {
+func (t *ticks) learn(rd *read, g *shard, confirmed bool, applied, changed wire.Op) {
 	if applied > g.applied {
 		t.now++
 		g.applied = applied
@@ -28,18 +28,18 @@ func (t *ticks) learn(rd *read, g *group, confirmed bool, applied, changed wire.
 
 // since returns from when on a value was true that is still there, and has not changed after an op.
 // A move carries no tombstones, so nothing is known about the time before the present layout.
-func (t *ticks) since(g *group, changed wire.Op) short.Tick {
+func (t *ticks) since(g *shard, changed wire.Op) short.Tick {
 	if at := g.heard.Since(changed); at != 0 {
 		return max(at, t.layoutAt)
 	}
 	return t.now + 1
 }
 
-// SpanOf is [Completion.Span] for one value of a shared read at a group.
-func (c *Coordinator) SpanOf(done *Completion, g wire.GroupID, value int) short.Span {
+// SpanOf is [Completion.Span] for one value of a shared read at a shard.
+func (c *Coordinator) SpanOf(done *Completion, g wire.ShardID, value int) short.Span {
 	span, v := done.Span, &done.Values[value]
 	if span.From != 0 && v.Found {
-		span.From = c.ticks.since(c.group(g), v.At.Op)
+		span.From = c.ticks.since(c.shard(g), v.At.Op)
 	}
 	return span
 }

@@ -8,19 +8,19 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// Part is the work of a transaction at one group.
+// Part is the work of a transaction at one shard.
 type Part struct {
-	Group wire.GroupID
+	Shard wire.ShardID
 	Work  txn.Work
 }
 
-// split splits work by shard, in ascending order of group. The result is valid until the next call.
+// split splits work by shard, in ascending order of shard. The result is valid until the next call.
 func (c *Coordinator) split(work *txn.Work) []Part {
 	if len(work.Ranges) > 0 {
 		panic("coordinator: the ranges of a transaction must be passed by shard")
 	}
-	if g, ok := c.onlyGroup(work); ok {
-		c.pool.onePart[0] = Part{Group: g, Work: *work}
+	if g, ok := c.onlyShard(work); ok {
+		c.pool.onePart[0] = Part{Shard: g, Work: *work}
 		return c.pool.onePart[:]
 	}
 	var parts []Part
@@ -32,12 +32,12 @@ func (c *Coordinator) split(work *txn.Work) []Part {
 		w := workFor(&parts, c.owner(x.Key))
 		w.Writes = append(w.Writes, x)
 	}
-	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Group, b.Group) })
+	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Shard, b.Shard) })
 	return parts
 }
 
-// onlyGroup returns the group that owns all keys of work, if there is one.
-func (c *Coordinator) onlyGroup(work *txn.Work) (g wire.GroupID, ok bool) {
+// onlyShard returns the shard that owns all keys of work, if there is one.
+func (c *Coordinator) onlyShard(work *txn.Work) (g wire.ShardID, ok bool) {
 	for i := range work.Writes {
 		owner := c.owner(work.Writes[i].Key)
 		if i > 0 && owner != g {
@@ -56,32 +56,32 @@ func (c *Coordinator) onlyGroup(work *txn.Work) (g wire.GroupID, ok bool) {
 }
 
 // owner returns the owner of a key, or nobody.
-func (c *Coordinator) owner(key []byte) wire.GroupID {
+func (c *Coordinator) owner(key []byte) wire.ShardID {
 	if g, ok := c.layout.Of(key); ok {
 		return g
 	}
 	return nobody
 }
 
-// workFor returns the work of a group. It adds the part if it is missing.
-func workFor(parts *[]Part, g wire.GroupID) *txn.Work {
+// workFor returns the work of a shard. It adds the part if it is missing.
+func workFor(parts *[]Part, g wire.ShardID) *txn.Work {
 	for i := range *parts {
-		if (*parts)[i].Group == g {
+		if (*parts)[i].Shard == g {
 			return &(*parts)[i].Work
 		}
 	}
-	*parts = append(*parts, Part{Group: g})
+	*parts = append(*parts, Part{Shard: g})
 	return &(*parts)[len(*parts)-1].Work
 }
 
-// keyPart contains the keys of a read that one group owns, and their indices in the read.
+// keyPart contains the keys of a read that one shard owns, and their indices in the read.
 type keyPart struct {
-	group wire.GroupID
+	shard wire.ShardID
 	keys  [][]byte
 	slots []int
 }
 
-// splitKeys splits keys by shard, in ascending order of group. The result is valid until the next
+// splitKeys splits keys by shard, in ascending order of shard. The result is valid until the next
 // call.
 func (c *Coordinator) splitKeys(keys [][]byte) []keyPart {
 	c.pool.keyParts = c.pool.keyParts[:0]
@@ -90,24 +90,24 @@ func (c *Coordinator) splitKeys(keys [][]byte) []keyPart {
 		part.keys = append(part.keys, key)
 		part.slots = append(part.slots, slot)
 	}
-	slices.SortFunc(c.pool.keyParts, func(a, b keyPart) int { return cmp.Compare(a.group, b.group) })
+	slices.SortFunc(c.pool.keyParts, func(a, b keyPart) int { return cmp.Compare(a.shard, b.shard) })
 	return c.pool.keyParts
 }
 
-// splitScanned returns the parts of a transaction in ascending order of group.
+// splitScanned returns the parts of a transaction in ascending order of shard.
 func (c *Coordinator) splitScanned(work *txn.Work, scanned []Part) []Part {
 	parts := c.split(work)
 	for _, s := range scanned {
-		w := workFor(&parts, s.Group)
+		w := workFor(&parts, s.Shard)
 		w.Ranges = append(w.Ranges, s.Work.Ranges...)
 	}
-	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Group, b.Group) })
+	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Shard, b.Shard) })
 	return parts
 }
 
-// Participants returns how many groups own the keys of the work.
+// Participants returns how many shards own the keys of the work.
 func (c *Coordinator) Participants(work *txn.Work) (n int) {
-	var seen [4]uint64 // more groups share bits, and are counted too low
+	var seen [4]uint64 // more shards share bits, and are counted too low
 	count := func(key []byte) {
 		g := c.owner(key)
 		if word, bit := &seen[g/64%4], uint64(1)<<(g%64); *word&bit == 0 {
@@ -124,10 +124,10 @@ func (c *Coordinator) Participants(work *txn.Work) (n int) {
 	return n
 }
 
-// Stuck returns the longest [route.Group.Stuck] of the groups that own the keys of the work.
+// Stuck returns the longest [route.Shard.Stuck] of the shards that own the keys of the work.
 func (c *Coordinator) Stuck(now wire.Time, work *txn.Work) (longest wire.Duration) {
 	add := func(key []byte) {
-		if g := c.groups[c.owner(key)]; g != nil {
+		if g := c.shards[c.owner(key)]; g != nil {
 			longest = max(longest, g.route.Stuck(now))
 		}
 	}

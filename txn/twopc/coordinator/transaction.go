@@ -66,10 +66,10 @@ const (
 
 func (v vote) final() bool { return v >= voteCommitted }
 
-// participant is a group that takes part in a transaction.
+// participant is a shard that takes part in a transaction.
 type participant struct {
 	transaction *transaction
-	group       *group
+	shard       *shard
 	session     wire.Op
 	version     wire.Op   // of its ownership, in the layout by which the work was split
 	work        txn.Work  // until it is sent
@@ -120,7 +120,7 @@ type transaction struct {
 	// for its outcome.
 	secrets secrets
 	// abortedBy is a participant whose no, refusal or missing record prevents the commit.
-	abortedBy wire.GroupID
+	abortedBy wire.ShardID
 	// lostState means that this participant has lost its state. That does not prove anything.
 	lostState bool
 	// neverVoted means that its session had expired before the Prepare came. That proves the abort.
@@ -151,7 +151,7 @@ type transaction struct {
 	// rejected is the final refusal of a request, after which a participant was asked to abort.
 	rejected   Cause
 	cause      Cause
-	waitingFor *group     // for its session
+	waitingFor *shard     // for its session
 	outcome    Completion // zero until the outcome is known
 	askers     []uint64   // tokens of the calls of Outcome that wait for it
 }
@@ -173,9 +173,9 @@ func (t *transaction) enter(next stage) {
 	t.stage = next
 }
 
-func (t *transaction) participant(g wire.GroupID) *participant {
+func (t *transaction) participant(g wire.ShardID) *participant {
 	for i := range t.participants {
-		if t.participants[i].group.id == g {
+		if t.participants[i].shard.id == g {
 			return &t.participants[i]
 		}
 	}
@@ -221,7 +221,7 @@ func (t *transaction) lastCause() Cause {
 // ask sends a participant a request, in place of the one that it has not answered.
 func (c *Coordinator) ask(now wire.Time, p *participant, req *request) {
 	c.dropRequest(p)
-	req.Group, req.participant = p.group.route, p
+	req.Shard, req.participant = p.shard.route, p
 	p.request = req
 	c.sender.Send(now, &req.Request)
 }

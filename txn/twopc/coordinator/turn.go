@@ -13,30 +13,30 @@ import (
 // openTurn is a turn that this client has, or waits for.
 type openTurn struct {
 	rank   uint64
-	groups []wire.GroupID
+	shards []wire.ShardID
 	// asking is the last request. Once it is answered, until is when the turn ends.
 	asking *read
 	length wire.Duration
 	until  wire.Time
-	// pipelined means that its commit announces its writes at the only group.
+	// pipelined means that its commit announces its writes at the only shard.
 	pipelined bool
-	// needs are the groups of its transaction's latest operation.
-	needs []wire.GroupID
+	// needs are the shards of its transaction's latest operation.
+	needs []wire.ShardID
 }
 
-// spreadsOutage reports whether a turn keeps writers waiting at one group, while its transaction
-// needs another group that does not serve.
-func (t *openTurn) spreadsOutage(now wire.Time, c *Coordinator, needs []wire.GroupID) bool {
+// spreadsOutage reports whether a turn keeps writers waiting at one shard, while its transaction
+// needs another shard that does not serve.
+func (t *openTurn) spreadsOutage(now wire.Time, c *Coordinator, needs []wire.ShardID) bool {
 	cause, down := c.Down(now, ClassRead, needs...)
-	return down && slices.ContainsFunc(t.groups, func(g wire.GroupID) bool { return g != cause.Group })
+	return down && slices.ContainsFunc(t.shards, func(g wire.ShardID) bool { return g != cause.Group })
 }
 
-// isIgnored reports whether a turn at several groups waits for one that says nothing about it. A
+// isIgnored reports whether a turn at several shards waits for one that says nothing about it. A
 // leader whose log stands still does that, while it answers other requests.
 func (t *openTurn) isIgnored(now wire.Time, c *Coordinator) bool {
-	return len(t.groups) > 1 && slices.ContainsFunc(t.asking.requests, func(req *request) bool {
+	return len(t.shards) > 1 && slices.ContainsFunc(t.asking.requests, func(req *request) bool {
 		usual, unheard := c.sender.Unheard(&req.Request)
-		return unheard && now >= usual.Add(c.group(req.Group.ID).lateness.patience())
+		return unheard && now >= usual.Add(c.shard(req.Shard.ID).lateness.patience())
 	})
 }
 
@@ -68,17 +68,17 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 		c.turns.open = slices.Insert(c.turns.open, i, &openTurn{rank: r.Rank})
 	}
 	t := c.turns.open[i]
-	t.groups = slices.DeleteFunc(t.groups, func(g wire.GroupID) bool { return r.Find(g) != nil })
+	t.shards = slices.DeleteFunc(t.shards, func(g wire.ShardID) bool { return r.Find(g) != nil })
 	c.tellTurn(t, turn.End)
-	t.groups, t.length, t.asking = t.groups[:0], r.Length, &read{token: token, turn: t}
+	t.shards, t.length, t.asking = t.shards[:0], r.Length, &read{token: token, turn: t}
 	t.pipelined = len(r.Reads) > 0
 	t.asking.values = make([]txn.Value, len(r.Reads))
 	for i := range r.Parts {
 		p := &r.Parts[i]
-		if t.groups = append(t.groups, p.Group); p.Granted && found {
+		if t.shards = append(t.shards, p.Shard); p.Granted && found {
 			continue
 		}
-		req := c.addRequest(t.asking, wire.KindRead, p.Group)
+		req := c.addRequest(t.asking, wire.KindRead, p.Shard)
 		body := txn.ReadRequest{Nonce: req.nonce, Ownership: req.version, Purpose: r.Purpose, Turn: r.Rank, Stable: p.Stable, Written: p.Written}
 		body.ForUpdate, body.Keys, body.Restore = true, r.Reads, c.restore
 		for slot := range r.Reads {
@@ -111,24 +111,24 @@ func (c *Coordinator) ProlongTurn(rank uint64, by wire.Duration) {
 	}
 }
 
-// UseInTurn says which groups the next operation in a turn needs. If one of them does not serve,
-// the turn ends, so that writers at the other groups do not wait for the outage.
-func (c *Coordinator) UseInTurn(now wire.Time, rank uint64, groups []wire.GroupID) {
+// UseInTurn says which shards the next operation in a turn needs. If one of them does not serve,
+// the turn ends, so that writers at the other shards do not wait for the outage.
+func (c *Coordinator) UseInTurn(now wire.Time, rank uint64, shards []wire.ShardID) {
 	i, found := c.turns.search(rank)
 	if !found {
 		return
 	}
 	t := c.turns.open[i]
-	t.needs = append(t.needs[:0], groups...)
-	if t.spreadsOutage(now, c, groups) {
+	t.needs = append(t.needs[:0], shards...)
+	if t.spreadsOutage(now, c, shards) {
 		c.EndTurn(rank)
 	}
 }
 
-// used records that a transaction has succeeded at a group, which has ended its turn there.
-func (all *turns) used(rank uint64, at wire.GroupID) {
+// used records that a transaction has succeeded at a shard, which has ended its turn there.
+func (all *turns) used(rank uint64, at wire.ShardID) {
 	if i, found := all.search(rank); found {
-		all.open[i].groups = slices.DeleteFunc(all.open[i].groups, func(g wire.GroupID) bool { return g == at })
+		all.open[i].shards = slices.DeleteFunc(all.open[i].shards, func(g wire.ShardID) bool { return g == at })
 	}
 }
 
@@ -142,17 +142,17 @@ func (c *Coordinator) EndTurn(rank uint64) {
 
 func (c *Coordinator) tellTurn(t *openTurn, purpose turn.Purpose) {
 	body := txn.ReadRequestBody.Append(nil, &txn.ReadRequest{Purpose: purpose, Turn: t.rank})
-	for _, g := range t.groups {
-		asks := func(req *request) bool { return req.Group.ID == g } // its copies are signs of life
+	for _, g := range t.shards {
+		asks := func(req *request) bool { return req.Shard.ID == g } // its copies are signs of life
 		if purpose == turn.End || !slices.ContainsFunc(t.asking.requests, asks) {
-			c.sender.TellLeader(c.group(g).route, wire.KindRead, body)
+			c.sender.TellLeader(c.shard(g).route, wire.KindRead, body)
 		}
 	}
 }
 
-// tickTurns ends the turns whose callers take too long, or need a group that does not serve. It
-// shows that the other turns are in use. A request for a turn at several groups ends without one
-// if a group does not serve, because the other groups would keep writers waiting meanwhile.
+// tickTurns ends the turns whose callers take too long, or need a shard that does not serve. It
+// shows that the other turns are in use. A request for a turn at several shards ends without one
+// if a shard does not serve, because the other shards would keep writers waiting meanwhile.
 func (c *Coordinator) tickTurns(now wire.Time) {
 	if len(c.turns.open) == 0 || now < c.turns.dueAt {
 		return
@@ -164,7 +164,7 @@ func (c *Coordinator) tickTurns(now wire.Time) {
 			c.EndTurn(t.rank)
 		case !waits && t.spreadsOutage(now, c, t.needs):
 			c.EndTurn(t.rank)
-		case waits && (t.spreadsOutage(now, c, t.groups) || t.isIgnored(now, c)):
+		case waits && (t.spreadsOutage(now, c, t.shards) || t.isIgnored(now, c)):
 			c.cancelRead(t.asking)
 			c.EndTurn(t.rank)
 		default:
@@ -181,15 +181,15 @@ func (c *Coordinator) CommitInTurn(now wire.Time, token uint64, work txn.Work, s
 // KeepVersions tells all replicas that this client still reads at a time, and that a transaction
 // of some age is open. Zero means none. Replicas remember that for some seconds.
 func (c *Coordinator) KeepVersions(time txn.Timestamp, age wire.Duration) {
-	c.KeepVersionsAt(func(wire.GroupID) bool { return true }, time, age)
+	c.KeepVersionsAt(func(wire.ShardID) bool { return true }, time, age)
 }
 
-// KeepVersionsAt is [Coordinator.KeepVersions] for the replicas of some groups.
-func (c *Coordinator) KeepVersionsAt(wanted func(wire.GroupID) bool, time txn.Timestamp, age wire.Duration) {
+// KeepVersionsAt is [Coordinator.KeepVersions] for the replicas of some shards.
+func (c *Coordinator) KeepVersionsAt(wanted func(wire.ShardID) bool, time txn.Timestamp, age wire.Duration) {
 	body := txn.ReadRequestBody.Append(nil, &txn.ReadRequest{Purpose: turn.KeepVersions, Time: time, Age: age})
-	for g := range wire.GroupID(c.layout.Shards()) {
+	for g := range wire.ShardID(c.layout.Shards()) {
 		if wanted(g) && !c.removed(g) {
-			c.sender.TellAll(c.group(g).route, wire.KindRead, body)
+			c.sender.TellAll(c.shard(g).route, wire.KindRead, body)
 		}
 	}
 }

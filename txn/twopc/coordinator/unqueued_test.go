@@ -28,7 +28,7 @@ func TestOnlyQueuesEndEarlyDecisionsAndNoNearerShard(t *testing.T) {
 			}
 			now = now.Add(took)
 			reply := txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: seq}, Status: txn.StatusCommitted, Early: true}
-			c.Step(now, Target{Group: wire.GroupID(g)}, wire.KindTxnReply, enc(&reply))
+			c.Step(now, Target{Shard: wire.ShardID(g)}, wire.KindTxnReply, enc(&reply))
 			c.Ready()
 		}
 		if (proposed > 100) != far || (c.Unqueued() > long/2) != far {
@@ -39,7 +39,7 @@ func TestOnlyQueuesEndEarlyDecisionsAndNoNearerShard(t *testing.T) {
 
 func TestTheFastestCommitIsForgotten(t *testing.T) {
 	commit := newTransaction(1, 1)
-	commit.participants[0].group, commit.took = new(group), wire.Millisecond
+	commit.participants[0].shard, commit.took = new(shard), wire.Millisecond
 	unqueued := commit.addUnqueued(0)
 	for second := range wire.Duration(5) {
 		commit.took = 20 * wire.Millisecond

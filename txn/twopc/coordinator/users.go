@@ -8,7 +8,7 @@ import (
 
 // Users reads a page of a shard's user records into reply. The result is [ResultValues]. The
 // coordinator sets the nonce.
-func (c *Coordinator) Users(now wire.Time, token uint64, g wire.GroupID, page rights.UsersRequest, reply *rights.UsersReply) {
+func (c *Coordinator) Users(now wire.Time, token uint64, g wire.ShardID, page rights.UsersRequest, reply *rights.UsersReply) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(true).callers) {
 		return
@@ -33,7 +33,7 @@ func (c *Coordinator) onUsers(now wire.Time, from Target, body []byte) {
 // SetUsers stores user records at a shard, at most a [rights.Page]. After [ResultCommitted] they
 // are on its disks. After [ResultOverloaded] some have found no room. It needs no session, because
 // it is idempotent. Even after [ResultCancelled] the records may be stored.
-func (c *Coordinator) SetUsers(now wire.Time, token uint64, g wire.GroupID, records []rights.Encoded) {
+func (c *Coordinator) SetUsers(now wire.Time, token uint64, g wire.ShardID, records []rights.Encoded) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(true).callers) {
 		return
@@ -51,7 +51,7 @@ func (c *Coordinator) onUsersSet(now wire.Time, from Target, r *txn.TxnReply) {
 	case r.Status == txn.StatusCommitted:
 		c.answered(now, req, from, ResultCommitted)
 	case r.Status == txn.StatusFull:
-		req.Cause = Cause{Group: from.Group, Detail: "the shard has no room for more credentials: revoke some"}
+		req.Cause = Cause{Group: from.Shard, Detail: "the shard has no room for more credentials: revoke some"}
 		c.answered(now, req, from, ResultOverloaded)
 	default:
 		c.ignore(IgnoredMalformed)

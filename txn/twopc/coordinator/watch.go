@@ -16,8 +16,8 @@ type Watched struct {
 }
 
 // Watch makes one round of a watch, with the result of [watch.Watch.Requests]. It is complete when
-// all groups have answered. If the requests need no time to be settled, it is complete as soon as
-// one group has something to report.
+// all shards have answered. If the requests need no time to be settled, it is complete as soon as
+// one shard has something to report.
 func (c *Coordinator) Watch(now wire.Time, token uint64, requests []watch.Request) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(false).callers) {
@@ -25,7 +25,7 @@ func (c *Coordinator) Watch(now wire.Time, token uint64, requests []watch.Reques
 	}
 	rd := &read{token: token, round: &Watched{idle: requests[0].Need == 0}}
 	for i := range requests {
-		req, body := c.addRequest(rd, wire.KindWatch, requests[i].Group), requests[i].WatchRequest
+		req, body := c.addRequest(rd, wire.KindWatch, requests[i].ID), requests[i].WatchRequest
 		body.Nonce, req.version = req.nonce, body.Ownership
 		req.Body = txn.WatchRequestBody.Append(req.Body, &body)
 		if rd.round.idle {
@@ -39,7 +39,7 @@ func (c *Coordinator) Watch(now wire.Time, token uint64, requests []watch.Reques
 }
 
 func (c *Coordinator) onChanges(now wire.Time, from Target, body []byte) {
-	r := watch.Reply{Group: from.Group}
+	r := watch.Reply{ID: from.Shard}
 	if txn.WatchReplyBody.Decode(body, &r.WatchReply) != nil {
 		c.ignore(IgnoredMalformed)
 		return
@@ -69,7 +69,7 @@ func (t *transaction) generations() []watch.Shard {
 	shards := make([]watch.Shard, len(t.participants))
 	for i := range t.participants {
 		p := &t.participants[i]
-		shards[i] = watch.Shard{Group: p.group.id, Generation: p.session.Generation(), Known: true}
+		shards[i] = watch.Shard{ID: p.shard.id, Generation: p.session.Generation(), Known: true}
 	}
 	return shards
 }

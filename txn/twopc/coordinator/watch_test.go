@@ -21,7 +21,7 @@ func TestStampedCommitIsNotDecidedEarly(t *testing.T) {
 // A leader that has no changes is not suspected, and Commits do not wait for a watch.
 func TestWaitingWatchDisturbsNothing(t *testing.T) {
 	c, keys := early(t)
-	c.Watch(0, 1, []watch.Request{{Group: 0}, {Group: 1}})
+	c.Watch(0, 1, []watch.Request{{ID: 0}, {ID: 1}})
 	if due, _ := c.NextDeadline(); due <= wire.Time(txn.WatchWait) {
 		t.Errorf("the requests are repeated at %d", due)
 	}
@@ -31,7 +31,7 @@ func TestWaitingWatchDisturbsNothing(t *testing.T) {
 	if r := c.Ready(); !slices.Equal(sentKinds(&r), []wire.Kind{wire.KindCommit, wire.KindCommit}) {
 		t.Errorf("sent %v", sentKinds(&r))
 	}
-	c.Step(0, Target{Group: 1}, wire.KindWatchReply, enc(&txn.WatchReply{Nonce: c.nonce, Changes: make([]txn.Change, 1)}))
+	c.Step(0, Target{Shard: 1}, wire.KindWatchReply, enc(&txn.WatchReply{Nonce: c.nonce, Changes: make([]txn.Change, 1)}))
 	if wantDone(t, c, 1, ResultValues); c.watching != 0 || len(c.requests) != 0 {
 		t.Errorf("%d watches and %d requests are left", c.watching, len(c.requests))
 	}

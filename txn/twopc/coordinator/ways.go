@@ -32,7 +32,7 @@ func (w *ways) countTime(now wire.Time, t *transaction) {
 	}
 	var saves wire.Duration
 	for i := range t.participants {
-		saves = max(saves, t.participants[i].group.earlySaves)
+		saves = max(saves, t.participants[i].shard.earlySaves)
 	}
 	w.commits.Took(now, t.took, cmp.Or(saves, w.unqueued))
 	if t.stage == stageAborting {

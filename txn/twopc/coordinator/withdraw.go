@@ -20,7 +20,7 @@ const (
 	// aliveFactor is the same while its leader answers other requests, waits for disks or is
 	// overloaded. With the withdrawal, the keys are free within half a second.
 	aliveFactor = 3
-	// maxStrikes bounds how often the time for a group doubles.
+	// maxStrikes bounds how often the time for a shard doubles.
 	maxStrikes = 3
 )
 
@@ -35,13 +35,13 @@ type withdrawal struct {
 	cause Cause
 }
 
-// lateness is what withdrawals have shown about one group.
+// lateness is what withdrawals have shown about one shard.
 type lateness struct {
-	// unanswered counts the late participants. Their requests find out when the group is back.
+	// unanswered counts the late participants. Their requests find out when the shard is back.
 	unanswered int
 	cause      Cause
 	// strikes counts the outages since the last vote that came in time. Each doubles the patience,
-	// so that the retries at a slow group commit in the end.
+	// so that the retries at a slow shard commit in the end.
 	strikes int
 }
 
@@ -100,7 +100,7 @@ func (t *transaction) strand(c *Coordinator) {
 	t.withdrawal.stranded = true
 	for i := range t.participants {
 		if p := &t.participants[i]; p.vote == voteYes || p.provisional {
-			c.sender.TellLeader(p.group.route, wire.KindResolve, c.appendResolve(nil, p))
+			c.sender.TellLeader(p.shard.route, wire.KindResolve, c.appendResolve(nil, p))
 		}
 	}
 }
@@ -108,7 +108,7 @@ func (t *transaction) strand(c *Coordinator) {
 // lateAt returns when a participant is late, and the request that it has not answered. The request
 // is nil if the participant is not about to be late.
 func (p *participant) lateAt(now wire.Time, c *Coordinator) (wire.Time, *request) {
-	t, req, l := p.transaction, p.request, &p.group.lateness
+	t, req, l := p.transaction, p.request, &p.shard.lateness
 	if p == t.last && req == nil {
 		req = t.probe
 	}
@@ -136,13 +136,13 @@ func (p *participant) lateAt(now wire.Time, c *Coordinator) (wire.Time, *request
 	return unheardAt.Add(aliveFactor * l.patience()), req
 }
 
-// blame records that a participant is the cause of a withdrawal. Its group counts as down until it
+// blame records that a participant is the cause of a withdrawal. Its shard counts as down until it
 // has answered.
 func (p *participant) blame(cause Cause) {
-	if cause == (Cause{}) || cause.Group != p.group.id {
-		cause = Cause{Group: p.group.id, Silent: true}
+	if cause == (Cause{}) || cause.Group != p.shard.id {
+		cause = Cause{Group: p.shard.id, Silent: true}
 	}
-	l := &p.group.lateness
+	l := &p.shard.lateness
 	if l.unanswered == 0 {
 		l.strikes = min(l.strikes+1, maxStrikes)
 	}
@@ -154,7 +154,7 @@ func (p *participant) blame(cause Cause) {
 func (p *participant) excuse() {
 	if p.late {
 		p.late = false
-		p.group.lateness.unanswered--
+		p.shard.lateness.unanswered--
 	}
 }
 
@@ -162,7 +162,7 @@ func (p *participant) excuse() {
 func (p *participant) noteAnswer() {
 	p.excuse()
 	if req := p.request; req != nil && req.Kind == wire.KindPrepare && req.Cause == (Cause{}) {
-		p.group.lateness.strikes = 0
+		p.shard.lateness.strikes = 0
 	}
 }
 
@@ -170,7 +170,7 @@ func (p *participant) noteAnswer() {
 // explains itself.
 func (t *transaction) explainWithdrawal(done *Completion, r *txn.TxnReply) {
 	if cause := t.withdrawal.cause; cause != (Cause{}) && r.Status != txn.StatusNo && done.Result == ResultConflict {
-		*done = Completion{Result: ResultConflict, Group: cause.Group, Outage: true}
+		*done = Completion{Result: ResultConflict, Shard: cause.Group, Outage: true}
 		t.cause = cause
 	}
 }
@@ -179,12 +179,12 @@ func (t *transaction) explainWithdrawal(done *Completion, r *txn.TxnReply) {
 // is withdrawn. A shard that has forgotten it answers "none", which aborts it, too.
 func (t *transaction) needsNoRecords() bool { return t.withdrawal.begun && t.stage == stageAborting }
 
-// Down returns the cause of the first group that does not serve this client's commits, and false if
+// Down returns the cause of the first shard that does not serve this client's commits, and false if
 // all do. For [ClassRead] their reads count, too. The owner should hold back what would lock keys
-// elsewhere meanwhile. Unanswered requests find out when the group is back.
-func (c *Coordinator) Down(now wire.Time, class Class, groups ...wire.GroupID) (Cause, bool) {
-	for _, id := range groups {
-		if cause, down := c.groups[id].down(now, c.sender, class); down {
+// elsewhere meanwhile. Unanswered requests find out when the shard is back.
+func (c *Coordinator) Down(now wire.Time, class Class, shards ...wire.ShardID) (Cause, bool) {
+	for _, id := range shards {
+		if cause, down := c.shards[id].down(now, c.sender, class); down {
 			cause.Group = id
 			return cause, true
 		}
@@ -192,9 +192,9 @@ func (c *Coordinator) Down(now wire.Time, class Class, groups ...wire.GroupID) (
 	return Cause{}, false
 }
 
-// down is [Coordinator.Down] for one group, which may be nil. One that has lost its data is not
+// down is [Coordinator.Down] for one shard, which may be nil. One that has lost its data is not
 // down, because nobody waits for it.
-func (g *group) down(now wire.Time, sender *route.Sender, class Class) (Cause, bool) {
+func (g *shard) down(now wire.Time, sender *route.Sender, class Class) (Cause, bool) {
 	if g == nil || g.route.Lost() {
 		return Cause{}, false
 	}

@@ -81,7 +81,7 @@ var storyLeader = leader.Config{LockTimeout: wire.Second, SessionTimeout: 60 * w
 func newStory() *story {
 	s := &story{now: wire.Time(wire.Second), keys: topology.NewMap(3), clients: map[int]*Coordinator{}, done: map[uint64]Completion{}}
 	for g := range s.shards {
-		s.shards[g] = &storyShard{testShard: newEmptyShard(wire.GroupID(g), s.keys, storyLeader)}
+		s.shards[g] = &storyShard{testShard: newEmptyShard(wire.ShardID(g), s.keys, storyLeader)}
 		s.shards[g].Lead(s.now, 0)
 		for _, level := range []wire.Level{feature.Oldest - 1, feature.Newest} {
 			s.shards[g].append(s.now, [][]byte{raiseTo(level)})
@@ -90,7 +90,7 @@ func newStory() *story {
 	for _, party := range []int{owner, outsider} {
 		cfg := testConfig(uint64(party))
 		cfg.Client, cfg.Map, cfg.Secret[1] = txn.ClientID(party), s.keys, byte(party)
-		cfg.Replicas = func(wire.GroupID) int { return 1 }
+		cfg.Replicas = func(wire.ShardID) int { return 1 }
 		s.clients[party] = New(cfg)
 	}
 	s.write(owner, "first", shardA, shardB, shardC)
@@ -178,7 +178,7 @@ func (s *story) settle() {
 	for s.collect(); len(s.queue) > 0; s.collect() {
 		m := s.queue[0]
 		s.queue = s.queue[1:]
-		from := Target{Group: wire.GroupID(m.from)}
+		from := Target{Shard: wire.ShardID(m.from)}
 		switch {
 		case s.delays != nil && s.delays(m):
 			s.delayed = append(s.delayed, m)
@@ -208,7 +208,7 @@ func (s *story) collect() {
 	for _, party := range []int{owner, outsider} {
 		r := s.clients[party].Ready()
 		for _, m := range r.Send {
-			s.send(party, int(m.To.Group), m.Kind, m.Body)
+			s.send(party, int(m.To.Shard), m.Kind, m.Body)
 		}
 		for _, done := range r.Done {
 			s.done[done.Token] = done
@@ -236,7 +236,7 @@ func (s *story) iterate(g int) bool {
 		s.send(g, int(a.To.Addr().As4()[3]), a.Kind, a.Body)
 	}
 	for _, m := range r.Ask {
-		s.send(g, int(m.To.Group), m.Kind, m.Body)
+		s.send(g, int(m.To.Shard), m.Kind, m.Body)
 	}
 	shard.Confirmed(r.Confirm.Number)
 	if shard.full {
@@ -286,7 +286,7 @@ func (s *story) locks(shard int) bool { return slices.Contains(s.shards[shard].s
 
 // restart lets a shard begin a new generation with the first entries of its log.
 func (s *story) restart(g, entries int, restore func(*replicated.State, wire.Op, [][]byte)) {
-	fresh := newEmptyShard(wire.GroupID(g), s.keys, storyLeader)
+	fresh := newEmptyShard(wire.ShardID(g), s.keys, storyLeader)
 	for _, e := range s.shards[g].log[:entries] {
 		fresh.state.Apply(fresh.state.Applied()+1, e.time, e.commands, nil)
 	}

@@ -308,7 +308,7 @@ var promptWithdrawals = []withdrawScenario{
 	{"a wait for a turn there ends with the outage as its cause", "queue-hides-outage", func(s *story) {
 		ask := func(party int, rank uint64) uint64 {
 			keys := turn.Spans{turn.Key(s.key("hot", shardB))}
-			part := turn.Part{Group: shardB, Keys: turn.Keys{Stable: keys, Written: keys}}
+			part := turn.Part{Shard: shardB, Keys: turn.Keys{Stable: keys, Written: keys}}
 			request := turn.Request{Rank: rank, Purpose: turn.ForRun, Length: 5 * wire.Second, Parts: []turn.Part{part}}
 			return s.call(party, func(c *Coordinator, token uint64) { c.TakeTurn(s.now, token, &request) })
 		}
@@ -353,7 +353,7 @@ var promptWithdrawals = []withdrawScenario{
 			var r txn.ReadRequest
 			return m.to == shardB && m.kind == wire.KindRead && txn.ReadRequestBody.Decode(m.body, &r) == nil && r.Turn != 0
 		})
-		request := turn.Request{Rank: 1, Purpose: turn.ForMoment, Length: wire.Second, Parts: []turn.Part{{Group: shardA}, {Group: shardB}}}
+		request := turn.Request{Rank: 1, Purpose: turn.ForMoment, Length: wire.Second, Parts: []turn.Part{{Shard: shardA}, {Shard: shardB}}}
 		asked := s.call(owner, func(c *Coordinator, token uint64) { c.TakeTurn(s.now, token, &request) })
 		for i := range 30 {
 			s.pass(10 * wire.Millisecond)
@@ -580,7 +580,7 @@ var promptWithdrawals = []withdrawScenario{
 	}},
 }
 
-func (s *story) isDown(shard wire.GroupID) bool {
+func (s *story) isDown(shard wire.ShardID) bool {
 	_, down := s.clients[owner].Down(s.now, ClassWrite, shard)
 	return down
 }

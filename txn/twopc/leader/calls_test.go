@@ -23,7 +23,7 @@ func TestSharedRequestsCountAsTheirCalls(t *testing.T) {
 	want("a merged Submit", wire.KindSubmit,
 		&txn.Submit{ID: tid(1), Session: 1, Work: writes("a", "b", "c", "d"), Parts: txn.Parts{0, 1, 1, 2}}, 3)
 	want("a merged Prepare", wire.KindPrepare, &twopc.Prepare{ID: tid(2), Work: writes("e", "f"), Parts: txn.Parts{0, 1},
-		Members: []twopc.Member{{Group: 0, Session: 1}, {Group: 5, Session: 9}}, Secrets: hashes}, 2)
+		Members: []twopc.Member{{Shard: 0, Session: 1}, {Shard: 5, Session: 9}}, Secrets: hashes}, 2)
 	stale := writes("a", "b")
 	stale.Reads = []txn.Read{{Key: []byte("a")}}
 	want("a merged Submit with a conflict", wire.KindSubmit,

@@ -63,19 +63,19 @@ func lockedOut(t *testing.T, o *one, each wire.Duration, repeat bool) (share flo
 	for now := wire.Duration(0); now < 60*wire.Second; now += step {
 		if now%each == 0 {
 			seq++
-			p := twopc.Prepare{ID: tid(seq), LowWater: 1, Members: []twopc.Member{{Group: 0, Generation: 2, Session: opened}, {Group: 5, Generation: 4, Session: 9}}, Work: o.scanned("", "")}
+			p := twopc.Prepare{ID: tid(seq), LowWater: 1, Members: []twopc.Member{{Shard: 0, Generation: 2, Session: opened}, {Shard: 5, Generation: 4, Session: 9}}, Work: o.scanned("", "")}
 			held = enc(&p)
 			o.sendFrom(mallory, wire.KindPrepare, held)
 			o.flush()
 		} else if repeat {
 			o.sendFrom(mallory, wire.KindPrepare, held)
 		}
-		for _, m := range o.pass(step) { // the other group never heard of it
+		for _, m := range o.pass(step) { // the other shard never heard of it
 			var q twopc.Inquiry
 			if err := twopc.InquiryBody.Decode(m.Body, &q); err != nil {
 				t.Fatal(err)
 			}
-			o.found(m.To.Group, twopc.InquiryReply{ID: q.ID, Status: txn.StatusRefused})
+			o.found(m.To.Shard, twopc.InquiryReply{ID: q.ID, Status: txn.StatusRefused})
 		}
 		o.flush()
 		o.replies = nil

@@ -22,7 +22,7 @@ import (
 // until the entry is applied.
 
 // Terms are what an early reply names: the leader's view, and the incarnations of all members of
-// the group. The zero Terms mean that there are no early replies.
+// the shard. The zero Terms mean that there are no early replies.
 type Terms struct {
 	View         wire.View
 	Incarnations []wire.Incarnation
@@ -214,7 +214,7 @@ func (l *Leader) obstacle(r *request, number uint64, terms Terms) *uint64 {
 	return nil
 }
 
-// countsRight reports whether the client waits for [wire.FastFollowers] in a group of n replicas.
+// countsRight reports whether the client waits for [wire.FastFollowers] in a shard of n replicas.
 // Older clients wait for one less if f is even.
 func (r *request) countsRight(n int) bool {
 	s, ok := r.command.(*participant.Submit)

@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// Expiry. When a key is certainly due by the wall clocks of the group, the leader proposes a Sweep.
+// Expiry. When a key is certainly due by the wall clocks of the shard, the leader proposes a Sweep.
 // The key keeps its value until that is applied.
 
 // sweepDeadline returns when to search for keys that are due, and false if there is no need.

@@ -22,7 +22,7 @@ type levels struct {
 	began   wire.Time // when the role became raising
 }
 
-// SetLevel sets the feature level to which the group may rise, or 0 if that is not known now. The
+// SetLevel sets the feature level to which the shard may rise, or 0 if that is not known now. The
 // leader raises the level of the shard to it.
 func (l *Leader) SetLevel(allowed wire.Level) { l.levels.allowed = allowed }
 
@@ -55,7 +55,7 @@ type RaiseState struct {
 	Raising bool
 	Began   wire.Time
 	// Awaited are the shards that must answer first.
-	Awaited []wire.GroupID
+	Awaited []wire.ShardID
 }
 
 // Raise returns the state of the raise.

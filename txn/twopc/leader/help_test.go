@@ -68,7 +68,7 @@ func firstEntry(level wire.Level) [][]byte {
 	}
 }
 
-// newOne returns the leader of group 0, with the session of me open by op 1.
+// newOne returns the leader of shard 0, with the session of me open by op 1.
 func newOne(t failer) *one {
 	o := newShard(t, Config{})
 	o.Lead(0, 3)
@@ -262,9 +262,9 @@ var (
 	hashes = twopc.SecretHashes{Commit: ours.commit.Hash(), Abort: ours.abort.Hash()}
 )
 
-// prepare is of groups 0, the shard under test, and 5.
+// prepare is of shards 0, the shard under test, and 5.
 func prepare(seq uint64, w txn.Work) []byte {
-	members := []twopc.Member{{Group: 0, Session: 1}, {Group: 5, Session: 9}}
+	members := []twopc.Member{{Shard: 0, Session: 1}, {Shard: 5, Session: 9}}
 	return enc(&twopc.Prepare{ID: tid(seq), LowWater: 1, Members: members, Work: w, Secrets: hashes})
 }
 

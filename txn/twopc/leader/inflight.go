@@ -67,7 +67,7 @@ func (r *request) takesProvisional() bool {
 	return ok && p.Message.Provisional
 }
 
-// sender is who gets the answer: a client, or a replica of another group.
+// sender is who gets the answer: a client, or a replica of another shard.
 type sender struct {
 	wire.Caller
 	replica bool

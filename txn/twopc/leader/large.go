@@ -38,7 +38,7 @@ func SilenceOfRequest(bytes int) wire.Duration {
 }
 
 // Silence returns for how long the transactions that are in flight or prepared may keep a member of
-// the group silent. It is 0 unless they are large.
+// the shard silent. It is 0 unless they are large.
 func (l *Leader) Silence() wire.Duration {
 	silence := l.inFlight.silence
 	if n, held := l.state.Locked(); n > 0 && held.Entries-n*usualEntries > txn.BasicEntries {

@@ -301,8 +301,8 @@ func TestFollowersSendClientsOn(t *testing.T) {
 	o.wantPrepared(1)
 }
 
-// The refusals of a group that has lost its data say so, until a replica with a copy is back.
-func TestRefusalsOfALostGroupSaySo(t *testing.T) {
+// The refusals of a shard that has lost its data say so, until a replica with a copy is back.
+func TestRefusalsOfALostShardSaySo(t *testing.T) {
 	o := newOne(t)
 	for _, take := range []func(){func() { o.Follow(4) }, func() { o.Elect(5) }} {
 		take()
@@ -528,8 +528,8 @@ func TestRefusedBeforeAnythingIsAppended(t *testing.T) {
 		"writes validated":  {wire.KindValidate, enc(&txn.ValidateRequest{Work: writes("a")}), 1, txn.ReasonMalformed},
 		"nobody's":          {wire.KindResolve, enc(&twopc.Resolve{ID: txn.ID{Seq: 1}}), 1, txn.ReasonMalformed},
 		"mark above itself": {wire.KindSubmit, enc(&txn.Submit{ID: tid(1), LowWater: 2, Work: writes("a")}), 1, txn.ReasonMalformed},
-		"not a participant": {wire.KindPrepare, enc(&twopc.Prepare{ID: tid(1), Members: []twopc.Member{{Group: 5}}, Work: writes("a")}), 1, txn.ReasonMalformed},
-		"participants twice": {wire.KindPrepare, enc(&twopc.Prepare{ID: tid(1), Members: []twopc.Member{{Group: 0}, {Group: 0}},
+		"not a participant": {wire.KindPrepare, enc(&twopc.Prepare{ID: tid(1), Members: []twopc.Member{{Shard: 5}}, Work: writes("a")}), 1, txn.ReasonMalformed},
+		"participants twice": {wire.KindPrepare, enc(&twopc.Prepare{ID: tid(1), Members: []twopc.Member{{Shard: 0}, {Shard: 0}},
 			Work: writes("a")}), 1, txn.ReasonMalformed},
 	} {
 		o := newShardOf(t, Config{}, c.shards)

@@ -24,7 +24,7 @@ func TestFollowersSayThatTheMembersHaveChanged(t *testing.T) {
 // The other participant grows from one member to five while it is asked, and the last one leads.
 func TestAnInquiryFindsTheLeaderOfOtherMembers(t *testing.T) {
 	o, members := newPeer(t), 1
-	o.cfg.Replicas = func(wire.GroupID) int { return members }
+	o.cfg.Replicas = func(wire.ShardID) int { return members }
 	o.Lead(o.now, 6)
 	o.want(o.status(wire.KindPrepare, among(1, txn.Work{Writes: []txn.Write{{Key: []byte("k")}}}, 1)), txn.StatusYes, "the vote")
 	if asked := o.pass(times.DefaultRecoverAfter); len(asked) != 1 {
@@ -35,7 +35,7 @@ func TestAnInquiryFindsTheLeaderOfOtherMembers(t *testing.T) {
 	o.found(1, twopc.InquiryReply{ID: tid(1), Reason: txn.ReasonNotLeader, View: view})
 	for range 20 {
 		for _, m := range o.pass(wire.Second) {
-			if m.To == (route.Target{Group: 1, Replica: 4}) {
+			if m.To == (route.Target{Shard: 1, Replica: 4}) {
 				return
 			}
 		}

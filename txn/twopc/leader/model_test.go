@@ -50,7 +50,7 @@ func (r *requests) next(t *rapid.T, s *participant.State) []byte {
 	case 0, 1:
 		b = participant.Encode(wire.KindSubmit, enc(&txn.Submit{ID: tid(seq), Session: 1, LowWater: mark, Work: someWork(t, s)}))
 	case 2, 3:
-		members := []twopc.Member{{Group: 0, Session: 1}, {Group: 5, Session: 2}}
+		members := []twopc.Member{{Shard: 0, Session: 1}, {Shard: 5, Session: 2}}
 		b = participant.Encode(wire.KindPrepare, enc(&twopc.Prepare{ID: tid(seq), LowWater: mark, Members: members, Work: someWork(t, s), Secrets: hashes}))
 	case 4:
 		b = participant.Encode(wire.KindCommit, commit(seq))

@@ -22,7 +22,7 @@ func misjudgesParts(t *testing.T) string {
 		{txn.Parts{0}, true},
 		{txn.Parts{0, 1, 2}, true},
 	} {
-		work, members := writes("a", "b"), []twopc.Member{{Group: 0, Session: 1}, {Group: 5, Session: 9}}
+		work, members := writes("a", "b"), []twopc.Member{{Shard: 0, Session: 1}, {Shard: 5, Session: 9}}
 		for kind, body := range map[wire.Kind]any{
 			wire.KindSubmit:  &txn.Submit{ID: tid(1), Session: 1, Work: work, Parts: c.parts},
 			wire.KindPrepare: &twopc.Prepare{ID: tid(1), Members: members, Work: work, Secrets: hashes, Parts: c.parts},

@@ -32,7 +32,7 @@ func (l *Leader) recoveryDeadline() (wire.Time, bool) {
 	return at, true
 }
 
-// InquiryReply takes the answer of another group's replica to an inquiry. The caller has checked
+// InquiryReply takes the answer of another shard's replica to an inquiry. The caller has checked
 // that it comes from there.
 func (l *Leader) InquiryReply(now wire.Time, from route.Target, body []byte) {
 	l.now = now
@@ -44,13 +44,13 @@ func (l *Leader) InquiryReply(now wire.Time, from route.Target, body []byte) {
 	l.carryOut(l.recovery.Answered(now, from, &f))
 }
 
-// Inquiry takes another group's question about a transaction in which both take part. The caller
+// Inquiry takes another shard's question about a transaction in which both take part. The caller
 // has checked that it comes from there. If there is no record, the leader logs a refusal. The
 // result of that entry is the answer.
 func (l *Leader) Inquiry(now wire.Time, from wire.Addr, body []byte) {
 	l.now = now
 	var m twopc.Inquiry
-	if twopc.InquiryBody.Decode(body, &m) != nil || m.Of != l.state.Group() || m.ID.Client == 0 {
+	if twopc.InquiryBody.Decode(body, &m) != nil || m.Of != l.state.Shard() || m.ID.Client == 0 {
 		l.ignored++
 		return
 	}

@@ -17,14 +17,14 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// peer is a replica of another group.
+// peer is a replica of another shard.
 var peer = netip.MustParseAddrPort("10.0.1.5:7000")
 
-// newPeer returns a leader of group 0 in generation 2 that knows groups of three, with the session
+// newPeer returns a leader of shard 0 in generation 2 that knows shards of three, with the session
 // of me open by its first op.
 func newPeer(t failer) *one {
 	s := participant.New(participant.Config{Map: topology.NewMap(1)})
-	o := &one{t: t, s: s, Leader: New(&s.Reader, Config{Replicas: func(g wire.GroupID) int {
+	o := &one{t: t, s: s, Leader: New(&s.Reader, Config{Replicas: func(g wire.ShardID) int {
 		if g > 9 {
 			return 0
 		}
@@ -46,17 +46,17 @@ func submitHere(seq uint64, w txn.Work) []byte {
 
 func resolveHere(seq uint64) []byte { return enc(&twopc.Resolve{ID: tid(seq), Session: opened}) }
 
-// among returns a Prepare of group 0 and others, as a client knows them in generation 2, with the
+// among returns a Prepare of shard 0 and others, as a client knows them in generation 2, with the
 // low-water mark 1.
-func among(seq uint64, w txn.Work, others ...wire.GroupID) []byte {
-	p := twopc.Prepare{ID: tid(seq), LowWater: 1, Members: []twopc.Member{{Group: 0, Generation: 2, Session: opened}}, Work: w, Secrets: hashes}
+func among(seq uint64, w txn.Work, others ...wire.ShardID) []byte {
+	p := twopc.Prepare{ID: tid(seq), LowWater: 1, Members: []twopc.Member{{Shard: 0, Generation: 2, Session: opened}}, Work: w, Secrets: hashes}
 	for _, g := range others {
-		p.Members = append(p.Members, twopc.Member{Group: g, Generation: 4, Session: 9})
+		p.Members = append(p.Members, twopc.Member{Shard: g, Generation: 4, Session: 9})
 	}
 	return enc(&p)
 }
 
-// pass lets time pass and returns the requests to other groups.
+// pass lets time pass and returns the requests to other shards.
 func (o *one) pass(d wire.Duration) (asked []route.Outgoing) {
 	o.now = o.now.Add(d)
 	o.Tick(o.now)
@@ -65,13 +65,13 @@ func (o *one) pass(d wire.Duration) (asked []route.Outgoing) {
 	return r.Ask
 }
 
-// found delivers the answer of another group.
-func (o *one) found(g wire.GroupID, f twopc.InquiryReply) {
-	o.InquiryReply(o.now, route.Target{Group: g}, enc(&f))
+// found delivers the answer of another shard.
+func (o *one) found(g wire.ShardID, f twopc.InquiryReply) {
+	o.InquiryReply(o.now, route.Target{Shard: g}, enc(&f))
 	o.takeReady()
 }
 
-// inquired sends an inquiry of another group, lets the log continue, and returns the answer.
+// inquired sends an inquiry of another shard, lets the log continue, and returns the answer.
 func (o *one) inquired(q twopc.Inquiry) (f twopc.InquiryReply) {
 	o.t.Helper()
 	o.Inquiry(o.now, peer, enc(&q))
@@ -88,15 +88,15 @@ func (o *one) inquired(q twopc.Inquiry) (f twopc.InquiryReply) {
 	return f
 }
 
-func (o *one) inquiries(sent []route.Outgoing) (groups []wire.GroupID) {
+func (o *one) inquiries(sent []route.Outgoing) (shards []wire.ShardID) {
 	for _, m := range sent {
 		var q twopc.Inquiry
-		if err := twopc.InquiryBody.Decode(m.Body, &q); m.Kind != wire.KindInquiry || err != nil || q.Of != m.To.Group || q.Generation != 4 || q.Session != 9 {
+		if err := twopc.InquiryBody.Decode(m.Body, &q); m.Kind != wire.KindInquiry || err != nil || q.Of != m.To.Shard || q.Generation != 4 || q.Session != 9 {
 			o.t.Errorf("%v to %v: %+v, %v", m.Kind, m.To, q, err)
 		}
-		groups = append(groups, m.To.Group)
+		shards = append(shards, m.To.Shard)
 	}
-	return groups
+	return shards
 }
 
 func TestWhatTheOthersSayDecides(t *testing.T) {
@@ -124,10 +124,10 @@ func TestWhatTheOthersSayDecides(t *testing.T) {
 			if sent := o.pass(times.DefaultRecoverAfter - 1); len(sent) > 0 {
 				t.Fatalf("asked before the bound: %v", sent)
 			}
-			if got := o.inquiries(o.pass(1)); !slices.Equal(got, []wire.GroupID{5, 6}) {
+			if got := o.inquiries(o.pass(1)); !slices.Equal(got, []wire.ShardID{5, 6}) {
 				t.Fatalf("asked %v", got)
 			}
-			for g, status := range map[wire.GroupID]txn.Status{5: c.five, 6: c.six} {
+			for g, status := range map[wire.ShardID]txn.Status{5: c.five, 6: c.six} {
 				if status != none {
 					o.found(g, twopc.InquiryReply{ID: tid(2), Status: status, Time: own + txn.Timestamp(g)})
 				}
@@ -149,9 +149,9 @@ func TestWhatTheOthersSayDecides(t *testing.T) {
 	}
 }
 
-// freezes expects that the leader freezes transaction 2, and returns the groups that it asks to do
+// freezes expects that the leader freezes transaction 2, and returns the shards that it asks to do
 // the same.
-func (o *one) freezes() (groups []wire.GroupID) {
+func (o *one) freezes() (shards []wire.ShardID) {
 	o.t.Helper()
 	if len(o.pending) != 1 || o.pending[0][0] != byte(wire.KindResolve) {
 		o.t.Fatalf("%d proposed, want the freezing", len(o.pending))
@@ -175,7 +175,7 @@ func (o *one) freezes() (groups []wire.GroupID) {
 
 // If a participant has lost its data, the transaction is aborted when it is frozen at all others
 // and none of them knows an outcome.
-func TestWhatALostGroupLeavesIsSettled(t *testing.T) {
+func TestWhatALostShardLeavesIsSettled(t *testing.T) {
 	frozen := twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes, Frozen: true}
 	for name, c := range map[string]struct {
 		six  []twopc.InquiryReply
@@ -195,7 +195,7 @@ func TestWhatALostGroupLeavesIsSettled(t *testing.T) {
 			o.pass(times.DefaultRecoverAfter)
 			o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusLost})
 			o.found(6, twopc.InquiryReply{ID: tid(2), Status: txn.StatusYes})
-			if got := o.freezes(); !slices.Equal(got, []wire.GroupID{5, 6}) || o.Stats().Undecidable != 1 {
+			if got := o.freezes(); !slices.Equal(got, []wire.ShardID{5, 6}) || o.Stats().Undecidable != 1 {
 				t.Fatalf("asked %v, %d lost", got, o.Stats().Undecidable)
 			}
 			o.found(5, twopc.InquiryReply{ID: tid(2), Status: txn.StatusLost})
@@ -275,17 +275,17 @@ func TestClientsCannotFreeze(t *testing.T) {
 	}
 }
 
-// A group that has lost its data says so, to coordinators as well. It never says that it has no
+// A shard that has lost its data says so, to coordinators as well. It never says that it has no
 // record.
-func TestALostGroupProvesNothing(t *testing.T) {
+func TestALostShardProvesNothing(t *testing.T) {
 	o := newPeer(t)
-	older := enc(&twopc.Prepare{ID: tid(2), LowWater: 1, Members: []twopc.Member{{Group: 0, Generation: 1, Session: 9}, {Group: 5, Generation: 4, Session: 9}}, Work: writes("k")})
+	older := enc(&twopc.Prepare{ID: tid(2), LowWater: 1, Members: []twopc.Member{{Shard: 0, Generation: 1, Session: 9}, {Shard: 5, Generation: 4, Session: 9}}, Work: writes("k")})
 	o.want(o.status(wire.KindPrepare, older), txn.StatusLost, "a prepare of the earlier generation")
 	o.want(o.status(wire.KindResolve, enc(&twopc.Resolve{ID: tid(2), Session: 9})), txn.StatusLost, "a question about it")
 	if o.record(2) != nil {
 		t.Error("there is a record of it")
 	}
-	newer := enc(&twopc.Prepare{ID: tid(3), LowWater: 1, Members: []twopc.Member{{Group: 0, Generation: 3, Session: 9}}, Work: writes("k")})
+	newer := enc(&twopc.Prepare{ID: tid(3), LowWater: 1, Members: []twopc.Member{{Shard: 0, Generation: 3, Session: 9}}, Work: writes("k")})
 	o.want(o.status(wire.KindPrepare, newer), txn.StatusExpired, "a prepare of a later generation")
 }
 
@@ -330,7 +330,7 @@ func TestUnansweredInquiriesAreSentAgain(t *testing.T) {
 	o.status(wire.KindPrepare, among(2, writes("k"), 5))
 	first := o.pass(times.DefaultRecoverAfter)
 	o.found(5, twopc.InquiryReply{ID: tid(2), Reason: txn.ReasonNotLeader, View: 7})
-	if len(first) != 1 || first[0].To != (route.Target{Group: 5}) {
+	if len(first) != 1 || first[0].To != (route.Target{Shard: 5}) {
 		t.Fatalf("asked %v", first)
 	}
 	o.Tick(o.now)
@@ -364,7 +364,7 @@ func TestAnOutcomeThatIsNotProposedIsTriedAgain(t *testing.T) {
 	o.want(o.record(2).Status, txn.StatusCommitted, "in the end")
 }
 
-// A group that does not answer does not delay the recovery of other transactions for long.
+// A shard that does not answer does not delay the recovery of other transactions for long.
 func TestInquiriesTakeTurns(t *testing.T) {
 	o := newPeer(t)
 	for seq := uint64(2); seq < 2+recovery.MaxInquiries; seq++ {
@@ -377,7 +377,7 @@ func TestInquiriesTakeTurns(t *testing.T) {
 	six := 0
 	for range 20 {
 		for _, m := range o.pass(100 * wire.Millisecond) {
-			if m.To.Group == 6 {
+			if m.To.Shard == 6 {
 				six++
 			}
 		}
@@ -480,13 +480,13 @@ func TestInquiriesForOthersAreIgnored(t *testing.T) {
 		}
 	}
 	o.Inquiry(o.now, peer, []byte{0xff})
-	o.InquiryReply(o.now, route.Target{Group: 5}, []byte{0xff})
+	o.InquiryReply(o.now, route.Target{Shard: 5}, []byte{0xff})
 	if n := o.Stats().Ignored; n != 4 {
 		t.Errorf("%d ignored, want 4", n)
 	}
 }
 
-// Clients cannot send commands of leaders or messages between groups.
+// Clients cannot send commands of leaders or messages between shards.
 func TestClientsCannotSpeakAsReplicas(t *testing.T) {
 	o := newPeer(t)
 	o.status(wire.KindPrepare, among(2, writes("k"), 5))
@@ -499,7 +499,7 @@ func TestClientsCannotSpeakAsReplicas(t *testing.T) {
 	}
 }
 
-func TestATransactionNamesGroupsThatThereAre(t *testing.T) {
+func TestATransactionNamesShardsThatThereAre(t *testing.T) {
 	o := newPeer(t)
 	r := o.refusal(o.do(wire.KindPrepare, among(2, writes("k"), 5, 10)))
 	if r.Reason != txn.ReasonMalformed || len(o.s.Prepared()) > 0 {
@@ -629,11 +629,11 @@ func TestOrphansAreForgottenByAgreement(t *testing.T) {
 			if o.orphans() != 1 {
 				t.Fatal("no orphan")
 			}
-			if got := o.inquiries(o.pass(times.OrphansInterval)); !slices.Equal(got, []wire.GroupID{5, 6}) {
+			if got := o.inquiries(o.pass(times.OrphansInterval)); !slices.Equal(got, []wire.ShardID{5, 6}) {
 				t.Fatalf("asked %v", got)
 			}
 			for i, status := range c.answers {
-				o.found(wire.GroupID(5+i), twopc.InquiryReply{ID: tid(2), Status: status})
+				o.found(wire.ShardID(5+i), twopc.InquiryReply{ID: tid(2), Status: status})
 			}
 			o.flush()
 			if gone := o.Stats().Sessions == 0 && o.orphans() == 0 && o.Stats().Records == 0; gone != c.forgets {

@@ -80,7 +80,7 @@ func (l *Leader) replyStatus(to wire.Caller, r *request, m *txn.TxnReply) {
 	}
 }
 
-// replyToInquiry answers a replica of another group. A refusal promises nothing, and leaves at
+// replyToInquiry answers a replica of another shard. A refusal promises nothing, and leaves at
 // once.
 func (l *Leader) replyToInquiry(to sender, f *twopc.InquiryReply) {
 	write := func(to []byte) []byte { return twopc.InquiryReplyBody.Append(to, f) }

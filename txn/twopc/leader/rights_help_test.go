@@ -179,7 +179,7 @@ func (o *guarded) submitOf(id wire.CredentialID, work ...txn.Work) *txn.Submit {
 }
 
 func (o *guarded) prepareOf(id wire.CredentialID, work ...txn.Work) *twopc.Prepare {
-	members := []twopc.Member{{Group: 0, Session: o.sessions[id]}, {Group: 5, Session: 9}}
+	members := []twopc.Member{{Shard: 0, Session: o.sessions[id]}, {Shard: 5, Session: 9}}
 	return &twopc.Prepare{ID: txn.ID{Client: clientOf(id), Seq: o.next()}, LowWater: 1, Members: members, Work: join(work...), Secrets: hashes, Credential: id}
 }
 

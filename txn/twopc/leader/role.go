@@ -80,19 +80,19 @@ func (l *Leader) notLeading() *txn.Refusal {
 	return why
 }
 
-// SetLost sets whether the group has lost its data. It only changes how requests are refused.
+// SetLost sets whether the shard has lost its data. It only changes how requests are refused.
 func (l *Leader) SetLost(lost bool) { l.lost = lost }
 
 // SetHasCopy sets whether this replica has a state that it may show to those who ask for a copy.
 func (l *Leader) SetHasCopy(hasCopy bool) { l.hasCopy = hasCopy }
 
-// SetTime sets the boot-time clock and the wall clocks of the group. It must be called before
+// SetTime sets the boot-time clock and the wall clocks of the shard. It must be called before
 // entries are applied.
 func (l *Leader) SetTime(now wire.Time, wall txn.Timestamp) {
 	l.now, l.wallAhead = now, wall-txn.Timestamp(now)
 }
 
-// wall returns the time according to the wall clocks of the group.
+// wall returns the time according to the wall clocks of the shard.
 func (l *Leader) wall() txn.Timestamp { return txn.Timestamp(l.now) + l.wallAhead }
 
 // Wall returns that time in nanoseconds since the Unix epoch. It returns 0 if this replica does not

@@ -11,7 +11,7 @@ import (
 // RollbackState describes a rollback for operators.
 type RollbackState struct {
 	// Awaited are the shards that must answer before this one can serve. It has waited since Began.
-	Awaited []wire.GroupID
+	Awaited []wire.ShardID
 	Began   wire.Time
 	// Writes and Split are the same as in [participant.Counts]. Since is the time from which on the
 	// last rollback has removed writes, or [twopc.Never].
@@ -35,7 +35,7 @@ func (l *Leader) RollbackInquiry(now wire.Time, from wire.Addr, body []byte) {
 	l.now = now
 	var m twopc.RollbackInquiry
 	switch {
-	case twopc.RollbackInquiryBody.Decode(body, &m) != nil || m.Of != l.state.Group():
+	case twopc.RollbackInquiryBody.Decode(body, &m) != nil || m.Of != l.state.Shard():
 		l.ignored++
 	case l.role < rollingBack:
 		answer := twopc.RollbackReply{Asked: m.Generation, Round: m.Round, Generation: l.state.Generation(), Reason: l.notLeading().Reason, View: l.view}

@@ -36,7 +36,7 @@ type powerCut struct {
 
 // cutShard is a shard with its log, which is a list of single commands.
 type cutShard struct {
-	id    wire.GroupID
+	id    wire.ShardID
 	key   string // a hash tag of this shard
 	state *participant.State
 	log   []loggedCommand
@@ -67,7 +67,7 @@ func newPowerCutAt(seed int64, level wire.Level) *powerCut {
 	p := &powerCut{r: rand.New(rand.NewSource(seed)), now: 1 << 40, oldest: twopc.Never}
 	n := 2 + p.r.Intn(4)
 	for g := range n {
-		s := &cutShard{id: wire.GroupID(g), state: participant.New(participant.Config{Group: wire.GroupID(g), Map: topology.NewMap(uint32(n))})}
+		s := &cutShard{id: wire.ShardID(g), state: participant.New(participant.Config{Shard: wire.ShardID(g), Map: topology.NewMap(uint32(n))})}
 		for i := 0; s.key == ""; i++ {
 			if key := fmt.Sprintf("{%d}", i); topology.NewMap(uint32(n)).Of([]byte(key)) == topology.ID(g) {
 				s.key = key
@@ -119,10 +119,10 @@ func (p *powerCut) play() {
 			t := &transfer{id: tid(uint64(len(p.txns) + 1))}
 			p.txns = append(p.txns, t)
 			for _, i := range p.r.Perm(len(up))[:1+p.r.Intn(len(up))] {
-				t.members = append(t.members, twopc.Member{Group: up[i].id, Session: 2})
+				t.members = append(t.members, twopc.Member{Shard: up[i].id, Session: 2})
 				open = append(open, step{up[i], t, true})
 			}
-			slices.SortFunc(t.members, func(a, b twopc.Member) int { return int(a.Group) - int(b.Group) })
+			slices.SortFunc(t.members, func(a, b twopc.Member) int { return int(a.Shard) - int(b.Shard) })
 			continue
 		}
 		if len(can) == 0 {
@@ -139,7 +139,7 @@ func (p *powerCut) play() {
 		s.of.time = max(s.of.time, s.shard.apply(txn.Timestamp(p.now), p.prepare(s.of, s.shard)).Time)
 		if s.of.votes++; s.of.votes == len(s.of.members) {
 			for _, m := range s.of.members {
-				open = append(open, step{p.shards[m.Group], s.of, false})
+				open = append(open, step{p.shards[m.Shard], s.of, false})
 			}
 		}
 	}
@@ -174,7 +174,7 @@ func (p *powerCut) cut() {
 			p.oldest = min(p.oldest, s.log[kept].at)
 		}
 		log := s.log[:kept]
-		s.state = participant.New(participant.Config{Group: s.id, Map: topology.NewMap(uint32(len(p.shards)))})
+		s.state = participant.New(participant.Config{Shard: s.id, Map: topology.NewMap(uint32(len(p.shards)))})
 		s.log = nil
 		for _, c := range log {
 			if c.begins > 0 {
@@ -236,7 +236,7 @@ func (p *powerCut) deliver(s *cutShard) {
 		s.Applied(s.state.Apply(s.state.Applied()+1, txn.Timestamp(p.now), [][]byte{c}, s.Decoded([][]byte{c})))
 	}
 	for _, m := range asked {
-		to := p.shards[m.To.Group]
+		to := p.shards[m.To.Shard]
 		if m.Kind == wire.KindInquiry {
 			to.Inquiry(p.now, s.addr(), m.Body)
 		} else {
@@ -249,9 +249,9 @@ func (p *powerCut) deliver(s *cutShard) {
 		}
 		to := p.shards[a.To.Port()]
 		if a.Kind == wire.KindInquiryReply {
-			to.InquiryReply(p.now, route.Target{Group: s.id}, a.Body)
+			to.InquiryReply(p.now, route.Target{Shard: s.id}, a.Body)
 		} else {
-			to.RollbackReply(p.now, route.Target{Group: s.id}, a.Body)
+			to.RollbackReply(p.now, route.Target{Shard: s.id}, a.Body)
 		}
 	}
 }
@@ -266,7 +266,7 @@ func (p *powerCut) judge() string {
 	for _, t := range p.txns {
 		there := 0
 		for _, m := range t.members {
-			if s := p.shards[m.Group]; s.state.Value([]byte(s.keyOf(t))).Found {
+			if s := p.shards[m.Shard]; s.state.Value([]byte(s.keyOf(t))).Found {
 				there++
 			}
 		}

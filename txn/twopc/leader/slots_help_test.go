@@ -32,7 +32,7 @@ type moving struct {
 }
 
 type shardMessage struct {
-	from, to wire.GroupID
+	from, to wire.ShardID
 	kind     wire.Kind
 	body     []byte
 }
@@ -71,7 +71,7 @@ func playMove(play func(*moving)) (wrong string) {
 		panic(r)
 	}()
 	w := &moving{now: wire.Time(1000 * wire.Second)}
-	w.directory = directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Group{{Members: []string{"n"}}}})
+	w.directory = directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: []string{"n"}}}})
 	w.a, w.b, w.c = w.newShard(0), w.newShard(1), w.newShard(2)
 	for _, s := range w.shards() {
 		s.log(wire.KindLevel, &twopc.Level{To: feature.Oldest})
@@ -86,11 +86,11 @@ func playMove(play func(*moving)) (wrong string) {
 
 func (w *moving) shards() []*movingShard { return []*movingShard{w.a, w.b, w.c} }
 
-func (w *moving) newShard(g wire.GroupID) *movingShard {
+func (w *moving) newShard(g wire.ShardID) *movingShard {
 	w.directory.AddAddition(directory.Addition{ID: g, Members: []string{"n"}})
 	w.directory.AddShard(directory.Shard{ID: g, Served: true, Members: []string{"n"}})
 	s := &movingShard{w: w}
-	s.start(participant.New(participant.Config{Group: g, Map: topology.NewMap(1), HistoryBytes: 16 << 10}))
+	s.start(participant.New(participant.Config{Shard: g, Map: topology.NewMap(1), HistoryBytes: 16 << 10}))
 	return s
 }
 
@@ -99,7 +99,7 @@ func (s *movingShard) start(state *participant.State) {
 	d := &s.w.directory
 	s.s, s.Leader = state, New(&state.Reader, Config{
 		Directory: func() *directory.Directory { return d }, Publish: func(update func(*directory.Directory) bool) { update(d) },
-		Replicas:   func(g wire.GroupID) int { return len(d.Shard(g).Members) },
+		Replicas:   func(g wire.ShardID) int { return len(d.Shard(g).Members) },
 		BatchBytes: 512, Retention: 2 * wire.Second, SessionTimeout: 60 * wire.Second,
 	})
 	s.SetDiskOp(state.Applied())
@@ -108,11 +108,11 @@ func (s *movingShard) start(state *participant.State) {
 
 // save returns a copy of the state, by way of a snapshot.
 func (s *movingShard) save() *participant.State {
-	to, snapshot := participant.New(participant.Config{Group: s.s.Group(), Map: topology.NewMap(1)}), s.s.Snapshot()
+	to, snapshot := participant.New(participant.Config{Shard: s.s.Shard(), Map: topology.NewMap(1)}), s.s.Snapshot()
 	defer snapshot.Release()
 	staging := to.Stage()
 	data, _, _, _ := snapshot.Piece(nil, 1<<30)
-	must(staging.Add(data) == nil && staging.Complete() == nil, "a snapshot of %v does not load", s.s.Group())
+	must(staging.Add(data) == nil && staging.Complete() == nil, "a snapshot of %v does not load", s.s.Shard())
 	to.Restore(staging)
 	return to
 }
@@ -145,13 +145,13 @@ func (s *movingShard) turn() bool {
 	}
 	r := s.Ready()
 	for _, m := range r.Ask {
-		s.w.send(shardMessage{s.s.Group(), m.To.Group, m.Kind, m.Body})
+		s.w.send(shardMessage{s.s.Shard(), m.To.Shard, m.Kind, m.Body})
 	}
 	for _, a := range r.Replies {
 		if a.Body = bytes.Clone(a.Body); a.To == alice {
 			s.replies = append(s.replies, a)
 		} else {
-			s.w.send(shardMessage{s.s.Group(), wire.GroupID(a.To.Port()), a.Kind, a.Body})
+			s.w.send(shardMessage{s.s.Shard(), wire.ShardID(a.To.Port()), a.Kind, a.Body})
 		}
 	}
 	for _, command := range r.Propose {
@@ -168,7 +168,7 @@ func (w *moving) send(m shardMessage) {
 }
 
 func (w *moving) deliver(m shardMessage) {
-	to, from, sender := w.shards()[m.to], netip.AddrPortFrom(bob.Addr(), uint16(m.from)), route.Target{Group: m.from}
+	to, from, sender := w.shards()[m.to], netip.AddrPortFrom(bob.Addr(), uint16(m.from)), route.Target{Shard: m.from}
 	switch m.kind {
 	case wire.KindInquiry:
 		to.Inquiry(w.now, from, m.body)
@@ -201,7 +201,7 @@ func lastLoad(m shardMessage) bool { return m.load().Last }
 
 func (s *movingShard) settle() {
 	for turns := 0; s.turn(); turns++ {
-		must(turns < 1000, "%v never rests", s.s.Group())
+		must(turns < 1000, "%v never rests", s.s.Shard())
 	}
 }
 
@@ -225,7 +225,7 @@ func (w *moving) until(what string, done func() bool) {
 // plan gives the slot of {m} to a shard.
 func (w *moving) plan(to *movingShard) {
 	p := directory.Plan{Counter: w.directory.Plan.Counter + 1, Slots: make([]slots.Set, 3)}
-	p.Slots[to.s.Group()] = movedSlot
+	p.Slots[to.s.Shard()] = movedSlot
 	w.directory.AddPlan(p)
 }
 
@@ -295,7 +295,7 @@ func (s *movingShard) submit(work txn.Work) *txn.Submit {
 
 func (s *movingShard) prepare(work txn.Work) *twopc.Prepare {
 	s.w.seq++
-	members := []twopc.Member{{Group: s.s.Group(), Session: s.session}, {Group: 2, Session: s.w.c.session}}
+	members := []twopc.Member{{Shard: s.s.Shard(), Session: s.session}, {Shard: 2, Session: s.w.c.session}}
 	return &twopc.Prepare{ID: tid(s.w.seq), Members: members, Work: work, Secrets: hashes, Ownership: s.own().Version}
 }
 
@@ -307,7 +307,7 @@ func (s *movingShard) write(pairs ...string) txn.Timestamp {
 		work.Writes = append(work.Writes, txn.Write{Key: []byte("{m}" + key), Value: []byte(value), Delete: !set})
 	}
 	r := s.log(wire.KindSubmit, s.submit(work))
-	must(r.Status == txn.StatusCommitted, "%v at %v: %v", pairs, s.s.Group(), r.Status)
+	must(r.Status == txn.StatusCommitted, "%v at %v: %v", pairs, s.s.Shard(), r.Status)
 	return r.Time
 }
 
@@ -328,14 +328,14 @@ func (s *movingShard) shows(want string) { s.showsAt(s.own().Version, 0, want) }
 
 func (s *movingShard) showsAt(version wire.Op, time txn.Timestamp, want string) {
 	got := s.scanAt(version, time)
-	must(got == want, "%v shows %q at version %d and time %d, want %q", s.s.Group(), got, version, time, want)
+	must(got == want, "%v shows %q at version %d and time %d, want %q", s.s.Shard(), got, version, time, want)
 }
 
 // onlyOwner waits until all shards serve, and expects that one of them owns the slot of {m}.
 func (w *moving) onlyOwner(want *movingShard) {
 	w.pass(3 * wire.Second)
 	for _, s := range w.shards() {
-		must(s.owns() == (s == want) && !s.Slots().Reclaiming, "%v: %+v, and the owner should be %v", s.s.Group(), s.Slots(), want.s.Group())
+		must(s.owns() == (s == want) && !s.Slots().Reclaiming, "%v: %+v, and the owner should be %v", s.s.Shard(), s.Slots(), want.s.Shard())
 	}
 	must(w.directory.SlotLayout().Complete(), "the directory has %+v", w.directory.Slots)
 }

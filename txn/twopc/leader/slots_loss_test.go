@@ -141,7 +141,7 @@ var shardScenarios = []moveScenario{
 	{"an empty shard has a commit that another one may ask for", "shard-removed-with-records shard-removed-at-once", func(w *moving) {
 		w.moveTo(w.b)
 		p := w.b.prepare(writes("{m}a"))
-		p.Members[0], p.Members[1] = twopc.Member{Group: 0, Session: w.a.session}, p.Members[0]
+		p.Members[0], p.Members[1] = twopc.Member{Shard: 0, Session: w.a.session}, p.Members[0]
 		w.b.log(wire.KindPrepare, p)
 		w.b.log(wire.KindSettle, &twopc.Settle{ID: p.ID, Commit: true})
 		w.a.open() // a has forgotten it
@@ -160,7 +160,7 @@ var shardScenarios = []moveScenario{
 		must(statusOf(w.a.request(wire.KindPrepare, w.a.prepare(writes("{s}")))) == txn.StatusYes, "a does not vote")
 		w.until("it is aborted", func() bool { return w.a.Stats().SettledAborts == 1 })
 		p := w.a.prepare(writes("{s}"))
-		p.Members[1].Group = 3
+		p.Members[1].Shard = 3
 		must(reasonOf(w.a.request(wire.KindPrepare, p)) == txn.ReasonWaited, "a shard that may be new is a mistake")
 	}},
 	{"the target of a released move is removed", "", func(w *moving) {

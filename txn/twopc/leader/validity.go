@@ -34,7 +34,7 @@ func (v validity) checkRequest(wall txn.Timestamp, from sender, command particip
 		return v.checkTransaction(wall, &m.Work, m.Parts, m.Stamped, m.After)
 	case *participant.Prepare:
 		m := &c.Message
-		return cmp.Or(v.checkTransaction(wall, &m.Work, m.Parts, m.Stamped, m.After), v.checkGroups(m.Members))
+		return cmp.Or(v.checkTransaction(wall, &m.Work, m.Parts, m.Stamped, m.After), v.checkShards(m.Members))
 	case *participant.Resolve:
 		if c.Message.Freeze && !from.replica {
 			return participant.Malformed("only a participant may freeze a transaction")
@@ -57,11 +57,11 @@ func (v validity) checkTransaction(wall txn.Timestamp, work *txn.Work, parts txn
 	return nil
 }
 
-// checkGroups requires that all participants exist, or are removed. Otherwise the transaction could
+// checkShards requires that all participants exist, or are removed. Otherwise the transaction could
 // not be settled if its client dies.
-func (v validity) checkGroups(members []twopc.Member) *txn.Refusal {
+func (v validity) checkShards(members []twopc.Member) *txn.Refusal {
 	for i := range members {
-		switch g := members[i].Group; {
+		switch g := members[i].Shard; {
 		case v.cfg.Replicas(g) > 0:
 		case v.cfg.Directory == nil:
 			return participant.Malformed("%v takes part, but this cluster has no such shard", g)

@@ -16,7 +16,7 @@ func (l *Leader) logRefusal(c participant.Command) {
 	case *participant.Submit:
 		m.Session = c.Message.Session
 	case *participant.Prepare:
-		own := slices.IndexFunc(c.Message.Members, func(m twopc.Member) bool { return m.Group == l.state.Group() })
+		own := slices.IndexFunc(c.Message.Members, func(m twopc.Member) bool { return m.Shard == l.state.Shard() })
 		m.Session = c.Message.Members[own].Session
 	}
 	if m.Session != 0 { // otherwise it would be the question of another client

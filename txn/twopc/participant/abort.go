@@ -62,7 +62,7 @@ func (c *Abort) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 		return Result{Objection: wrongSecret}
 	case r.status == txn.StatusCommitted:
 		return s.alarm(r, "an abort of a transaction that committed")
-	case m.Because == s.group || memberOf(r.prepare.Members, m.Because) == nil:
+	case m.Because == s.shard || memberOf(r.prepare.Members, m.Because) == nil:
 		return s.alarm(r, "an abort because of a shard that cannot have voted no")
 	}
 	return s.finish(r, txn.StatusAborted, 0)

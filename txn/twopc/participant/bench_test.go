@@ -56,7 +56,7 @@ func (l *busyLog) next() (entry [][]byte) {
 		// The other shard votes a little later, so the commit times are out of order.
 		t := busyTxn{l.seq, l.order[from : from+l.parts], now + txn.Timestamp(l.rand.IntN(benchLag*benchStep))}
 		l.waiting = append(l.waiting, t)
-		p := twopc.Prepare{ID: tid(t.seq), LowWater: max(l.waiting[0].seq, 1), Members: []twopc.Member{{Session: 1}, {Group: 5}}, Secrets: hashes}
+		p := twopc.Prepare{ID: tid(t.seq), LowWater: max(l.waiting[0].seq, 1), Members: []twopc.Member{{Session: 1}, {Shard: 5}}, Secrets: hashes}
 		for _, k := range t.keys {
 			p.Work.Reads = append(p.Work.Reads, txn.Read{Key: benchKey(k), Found: true, At: l.written[k]})
 			p.Work.Writes = append(p.Work.Writes, txn.Write{Key: benchKey(k), Value: value})

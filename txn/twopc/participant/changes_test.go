@@ -63,7 +63,7 @@ func TestSnapshotsCarryTheHistory(t *testing.T) {
 	}
 }
 
-// An older version may be in the group. It knows no history, and no stamps in commands.
+// An older version may be in the shard. It knows no history, and no stamps in commands.
 func TestWatchesBelowTheirLevel(t *testing.T) {
 	o, to := newOne(t), newState()
 	o.do(wire.KindLevel, enc(&twopc.Level{To: feature.Expiry - 1}))

@@ -93,14 +93,14 @@ func Encode(kind wire.Kind, body []byte) []byte {
 
 // Decoder reads and checks the commands of one shard. It is not safe for concurrent use.
 type Decoder struct {
-	group wire.GroupID
+	shard wire.ShardID
 	keys  topology.Map
 	pool  commandPool
 }
 
-// NewDecoder returns a decoder for the commands of a group.
-func NewDecoder(group wire.GroupID, keys topology.Map) Decoder {
-	return Decoder{group: group, keys: keys}
+// NewDecoder returns a decoder for the commands of a shard.
+func NewDecoder(shard wire.ShardID, keys topology.Map) Decoder {
+	return Decoder{shard: shard, keys: keys}
 }
 
 // Decode reads a command and checks everything that can be checked without the state. If the
@@ -187,20 +187,20 @@ func restoreKeys(w *txn.Work) {
 // and that this shard is one of them.
 func (d *Decoder) checkMembers(members []twopc.Member) *txn.Refusal {
 	for i := 1; i < len(members); i++ {
-		if members[i-1].Group >= members[i].Group {
+		if members[i-1].Shard >= members[i].Shard {
 			return Malformed("participants are not in ascending order of shard")
 		}
 	}
-	if memberOf(members, d.group) == nil {
-		return Malformed("%v is not among the participants", d.group)
+	if memberOf(members, d.shard) == nil {
+		return Malformed("%v is not among the participants", d.shard)
 	}
 	return nil
 }
 
-// memberOf returns a group's entry among the participants, or nil.
-func memberOf(members []twopc.Member, group wire.GroupID) *twopc.Member {
+// memberOf returns a shard's entry among the participants, or nil.
+func memberOf(members []twopc.Member, shard wire.ShardID) *twopc.Member {
 	for i := range members {
-		if members[i].Group == group {
+		if members[i].Shard == shard {
 			return &members[i]
 		}
 	}
@@ -254,7 +254,7 @@ func (d *Decoder) checkOwner(key []byte, version wire.Op) *txn.Refusal {
 		return nil
 	}
 	owner := d.keys.Of(key)
-	if wire.GroupID(owner) == d.group {
+	if wire.ShardID(owner) == d.shard {
 		return nil
 	}
 	return &txn.Refusal{Reason: txn.ReasonWrongShard, Shard: uint32(owner), Detail: fmt.Sprintf("key %.64q belongs to %v under map version %d", key, owner, d.keys.Version)}

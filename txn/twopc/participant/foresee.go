@@ -23,7 +23,7 @@ func (r *Reader) Foresee(t Transaction) (status txn.Status, key []byte, ok bool)
 	case *Submit:
 		status, op = txn.StatusCommitted, c.Message.Session
 	case *Prepare:
-		own := memberOf(c.Message.Members, r.group)
+		own := memberOf(c.Message.Members, r.shard)
 		if own.Generation != r.generation {
 			return 0, nil, false
 		}
@@ -73,7 +73,7 @@ func (r *Reader) Awaits(t Transaction) bool {
 	case *Submit:
 		op = c.Message.Session
 	case *Prepare:
-		op = memberOf(c.Message.Members, r.group).Session
+		op = memberOf(c.Message.Members, r.shard).Session
 	}
 	return op > r.applied || r.admits(t, op)
 }

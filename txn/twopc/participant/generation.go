@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// After an accepted loss a group begins a new generation. It begins empty ([State.RestoreEmpty]) or
+// After an accepted loss a shard begins a new generation. It begins empty ([State.RestoreEmpty]) or
 // with the copy that one replica still has ([State.RestoreCopy]). The copy is a prefix of the old
 // log. The end of that log is lost.
 //

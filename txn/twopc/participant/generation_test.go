@@ -37,7 +37,7 @@ func TestGenerationsDoNotMix(t *testing.T) {
 	}
 }
 
-// continued returns the state of a group that has lost its data, except for one replica's copy,
+// continued returns the state of a shard that has lost its data, except for one replica's copy,
 // with which a generation has begun. Transaction 1 has written a, and 2 is prepared on b. What
 // followed is lost.
 func continued(t failer) *one {
@@ -104,7 +104,7 @@ func TestReadsFromBeforeACopy(t *testing.T) {
 	}
 }
 
-// The other replicas of the group get a snapshot of the copy, and with it the generation.
+// The other replicas of the shard get a snapshot of the copy, and with it the generation.
 func TestASnapshotHasItsGeneration(t *testing.T) {
 	o := continued(t)
 	other := newState()
@@ -153,7 +153,7 @@ func cutAt(at txn.Timestamp) []byte {
 	return enc(&twopc.Rollback{Cuts: []txn.Timestamp{twopc.Never, at}})
 }
 
-// afterPowerCut returns the state of a group that has lost its end, and has to roll back. Each
+// afterPowerCut returns the state of a shard that has lost its end, and has to roll back. Each
 // transaction has written or prepared the key of its number. Transaction 3, over several shards,
 // has committed at time 300.
 func afterPowerCut(t failer) *one {

@@ -30,7 +30,7 @@ type one struct {
 
 func newState() *State { return New(Config{Map: topology.NewMap(1)}) }
 
-// newOne returns the state of group 0, with the session of me open by op 1.
+// newOne returns the state of shard 0, with the session of me open by op 1.
 func newOne(t failer) *one {
 	o := &one{t: t, State: newState()}
 	o.do(wire.KindOpenSession, enc(&txn.OpenSession{Client: me, First: 1}))
@@ -114,9 +114,9 @@ var (
 	hashes = twopc.SecretHashes{Commit: ours.commit.Hash(), Abort: ours.abort.Hash()}
 )
 
-// prepare is of groups 0, the shard under test, and 5.
+// prepare is of shards 0, the shard under test, and 5.
 func prepare(seq uint64, w txn.Work) []byte {
-	members := []twopc.Member{{Group: 0, Session: 1}, {Group: 5, Session: 9}}
+	members := []twopc.Member{{Shard: 0, Session: 1}, {Shard: 5, Session: 9}}
 	return enc(&twopc.Prepare{ID: tid(seq), LowWater: 1, Members: members, Work: w, Secrets: hashes})
 }
 

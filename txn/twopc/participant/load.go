@@ -21,7 +21,7 @@ func decodeLoad(_ *Decoder, body []byte, _ commandHash) (Command, error) {
 }
 
 func (c *load) check(d *Decoder) *txn.Refusal {
-	if err := c.message.Check(d.group); err != nil {
+	if err := c.message.Check(d.shard); err != nil {
 		return Malformed("%v", err)
 	}
 	return nil

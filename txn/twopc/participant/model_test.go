@@ -229,7 +229,7 @@ func someCommand(t *rapid.T, m *State, before [][]byte) []byte {
 	case 0, 1:
 		return Encode(wire.KindSubmit, enc(&txn.Submit{ID: tid(seq), Session: 1, LowWater: mark, Work: someWork(t, m)}))
 	case 2, 3:
-		return Encode(wire.KindPrepare, enc(&twopc.Prepare{ID: tid(seq), LowWater: mark, Members: []twopc.Member{{Group: 0, Session: 1}, {Group: 5, Session: 2}}, Work: someWork(t, m), Secrets: hashes}))
+		return Encode(wire.KindPrepare, enc(&twopc.Prepare{ID: tid(seq), LowWater: mark, Members: []twopc.Member{{Shard: 0, Session: 1}, {Shard: 5, Session: 2}}, Work: someWork(t, m), Secrets: hashes}))
 	case 4:
 		secret := rapid.SampledFrom([]twopc.Secret{ours.commit, ours.commit, ours.abort}).Draw(t, "secret")
 		return Encode(wire.KindCommit, enc(&twopc.Commit{ID: tid(seq), Secret: secret}))
@@ -302,7 +302,7 @@ func (o *one) compare(t *rapid.T, model *serial) {
 // clock, and have the same effect on every replica.
 func TestAnyBytesInTheLog(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		cfg := Config{Group: 1, Map: topology.NewMap(3)}
+		cfg := Config{Shard: 1, Map: topology.NewMap(3)}
 		a, b := New(cfg), New(cfg)
 		for op := range rapid.IntRange(1, 10).Draw(t, "ops") {
 			var batch [][]byte

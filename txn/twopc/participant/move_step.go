@@ -40,7 +40,7 @@ func (s *State) offer(m *move.Step, op wire.Op) {
 	switch o := &s.own; {
 	case o.Out.Number != 0:
 		o.Out.Attempt, o.Out.Batches = op, 0
-	case m.Target != s.group && len(m.Slots) > 0 && len(m.Slots.Minus(o.Slots)) == 0:
+	case m.Target != s.shard && len(m.Slots) > 0 && len(m.Slots.Minus(o.Slots)) == 0:
 		o.Out = move.Outgoing{Number: op, Attempt: op, Target: m.Target, Slots: m.Slots}
 		o.Remember(move.Peer{Shard: m.Target})
 	}
@@ -73,7 +73,7 @@ func (s *State) endReleased(m *move.Step, op wire.Op) {
 // is right once it has no record: a closed session keeps those that anybody may ask for.
 func (s *State) retire(op wire.Op) {
 	o := &s.own
-	if s.group == 0 || o.Removed || len(o.Slots)+len(o.Foreign) > 0 {
+	if s.shard == 0 || o.Removed || len(o.Slots)+len(o.Foreign) > 0 {
 		return
 	}
 	for client, of := range s.sessions {

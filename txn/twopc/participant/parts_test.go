@@ -29,7 +29,7 @@ func mergedSubmit(parts txn.Parts) []byte {
 }
 
 func mergedPrepare(parts txn.Parts) []byte {
-	members := []twopc.Member{{Group: 0, Session: 1}, {Group: 5, Session: 9}}
+	members := []twopc.Member{{Shard: 0, Session: 1}, {Shard: 5, Session: 9}}
 	return enc(&twopc.Prepare{ID: tid(1), LowWater: 1, Members: members, Work: mergedWork, Secrets: hashes, Parts: parts})
 }
 
@@ -94,7 +94,7 @@ var partsScenarios = []partsScenario{
 		o.do(wire.KindCommit, commit(1))
 		return restored(t, o)
 	}},
-	// An older version may be in the group, and all replicas must show the same stamps.
+	// An older version may be in the shard, and all replicas must show the same stamps.
 	{"below their level", "parts-below-their-level", shownAsOne, func(t *testing.T) *one {
 		o := oneAt(t, feature.Parts-1)
 		o.do(wire.KindSubmit, mergedSubmit(mergedParts))

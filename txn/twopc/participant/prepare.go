@@ -60,12 +60,12 @@ func (c *Prepare) vote(s *State) Result {
 	if r, ok := c.known(&s.Reader); ok {
 		if r.Status == txn.StatusRefused {
 			s.counts.RefusedLate++
-			s.noteRefused(c, memberOf(c.Message.Members, s.group).Session)
+			s.noteRefused(c, memberOf(c.Message.Members, s.shard).Session)
 		}
 		return r
 	}
 	m := &c.Message
-	own := memberOf(m.Members, s.group)
+	own := memberOf(m.Members, s.shard)
 	switch {
 	case own.Generation < s.generation:
 		return Result{Status: txn.StatusLost} // it may have been prepared in a generation whose end is lost

@@ -145,7 +145,7 @@ func (c caller) submit(seq uint64, w txn.Work) []byte {
 }
 
 func (c caller) prepare(seq uint64, w txn.Work) []byte {
-	members := []twopc.Member{{Group: 0, Session: c.session}, {Group: 5, Session: 9}}
+	members := []twopc.Member{{Shard: 0, Session: c.session}, {Shard: 5, Session: 9}}
 	return Encode(wire.KindPrepare, enc(&twopc.Prepare{ID: c.id(seq), LowWater: 1, Members: members, Work: w, Secrets: hashes, Credential: c.credential}))
 }
 

@@ -140,7 +140,7 @@ func TestReservedSessionsAdmitOnlyDeletes(t *testing.T) {
 		return o.status(wire.KindSubmit, enc(&txn.Submit{ID: id(seq), Session: session, Work: w}))
 	}
 	o.want(submit(3, s.Session, writes("k")), txn.StatusFull, "a put")
-	prepared := enc(&twopc.Prepare{ID: id(4), Members: []twopc.Member{{Group: 0, Session: s.Session}}, Work: deletes("k")})
+	prepared := enc(&twopc.Prepare{ID: id(4), Members: []twopc.Member{{Shard: 0, Session: s.Session}}, Work: deletes("k")})
 	o.want(o.status(wire.KindPrepare, prepared), txn.StatusFull, "a part of a larger transaction")
 	if o.find(id(3)) != nil || o.find(id(4)) != nil || o.has("k") || o.locks.Len() != 0 {
 		t.Error("a refused transaction left something behind")

@@ -34,7 +34,7 @@ func (c *Settle) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 		return s.commit(r, max(m.Time, r.time), at)
 	case r.status == txn.StatusYes:
 		s.counts.SettledAborts++
-		if m.Frozen && m.Because == s.group {
+		if m.Frozen && m.Because == s.shard {
 			s.counts.SettledLost++
 		}
 		return s.finish(r, txn.StatusAborted, 0)

@@ -38,8 +38,8 @@ type Snapshot struct {
 	passed   snapshotCursor // see Passed
 	// piece is the memory of the last piece.
 	piece []byte
-	// group and keys are for the verifier.
-	group    wire.GroupID
+	// shard and keys are for the verifier.
+	shard    wire.ShardID
 	keys     topology.Map
 	verifier verifier
 }
@@ -49,7 +49,7 @@ type Snapshot struct {
 func (s *State) Snapshot() *Snapshot {
 	s.snapshots++
 	n := &Snapshot{op: s.applied, store: s.store.Snapshot(), of: s.store, sessions: s.sessionOrder.snapshot()}
-	n.group, n.keys = s.group, s.decoder.keys
+	n.shard, n.keys = s.shard, s.decoder.keys
 	n.head, n.users = s.snapshotHead(), slices.Collect(s.users.All())
 	if !meaning(s.level).lacksExpiry() {
 		n.head.History, n.changes = s.history.Snapshot()

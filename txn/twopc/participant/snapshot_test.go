@@ -57,7 +57,7 @@ func (l *logger) command(op wire.Op) []byte {
 	switch work := l.work(op); l.rng.Intn(12) {
 	case 0, 1:
 		l.open = append(l.open, id)
-		members := []twopc.Member{{Group: 0, Session: session}, {Group: 5, Session: 9}}
+		members := []twopc.Member{{Shard: 0, Session: session}, {Shard: 5, Session: 9}}
 		return Encode(wire.KindPrepare, enc(&twopc.Prepare{ID: id, LowWater: mark, Members: members, Work: work, Secrets: hashes}))
 	case 2, 3, 4:
 		if len(l.open) > 0 {

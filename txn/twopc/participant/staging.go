@@ -36,7 +36,7 @@ type Staging struct {
 // Stage begins a snapshot that can replace this state. It does not change the state before
 // [State.Restore].
 func (r *Reader) Stage() *Staging {
-	return &Staging{state: State{newReader(NewDecoder(r.group, r.decoder.keys), r.generation, r.history.Limit())}}
+	return &Staging{state: State{newReader(NewDecoder(r.shard, r.decoder.keys), r.generation, r.history.Limit())}}
 }
 
 // Add adds the next bytes of the stream. After an error the staging is of no use.

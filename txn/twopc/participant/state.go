@@ -22,11 +22,11 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// Config identifies a shard. All replicas of its group have the same one, except for HistoryBytes.
+// Config identifies a shard. All replicas of its shard have the same one, except for HistoryBytes.
 type Config struct {
-	Group wire.GroupID
+	Shard wire.ShardID
 	Map   topology.Map // of the founding
-	// Generation is the group's generation when the log begins.
+	// Generation is the shard's generation when the log begins.
 	Generation wire.Generation
 	// HistoryBytes bounds the changes that this replica keeps for watches. 0 is the default.
 	HistoryBytes int64
@@ -38,7 +38,7 @@ type State struct{ Reader }
 // Reader reads a [State]. It follows the state: what it returns may change with the next entry.
 type Reader struct {
 	decoder    Decoder // of commands that the leader has not decoded
-	group      wire.GroupID
+	shard      wire.ShardID
 	generation wire.Generation
 
 	store *mvcc.Store
@@ -118,18 +118,18 @@ func New(cfg Config) *State {
 	if cfg.Map.Shards == 0 {
 		panic("participant: a shard map without shards")
 	}
-	s := &State{newReader(NewDecoder(cfg.Group, cfg.Map), cfg.Generation, cfg.HistoryBytes)}
+	s := &State{newReader(NewDecoder(cfg.Shard, cfg.Map), cfg.Generation, cfg.HistoryBytes)}
 	return s
 }
 
 func newReader(d Decoder, generation wire.Generation, historyBytes int64) Reader {
 	byID := func(a, b txn.ID) bool { return a.Compare(b) < 0 }
 	return Reader{
-		decoder: d, group: d.group, generation: generation, level: feature.First, history: history.New(historyBytes),
+		decoder: d, shard: d.shard, generation: generation, level: feature.First, history: history.New(historyBytes),
 		store: mvcc.New(), locks: occ.NewSet(), sessions: map[txn.ClientID]*session{}, quota: map[quotaKey]int{},
 		sessionOrder: newSessionOrder(),
 		orphans:      btree.NewBTreeGOptions(byID, btree.Options{NoLocks: true}),
-		own:          ownership{Ownership: move.Ownership{Slots: slots.AtFounding(d.keys, d.group)}},
+		own:          ownership{Ownership: move.Ownership{Slots: slots.AtFounding(d.keys, d.shard)}},
 	}
 }
 
@@ -227,9 +227,9 @@ func (s *State) tick(proposed txn.Timestamp) txn.Timestamp {
 }
 
 // MaxAhead bounds how far the commit timestamp from a client may be ahead of the wall clocks of the
-// group. The shard's clock follows that time and never goes back. An honest client sends the time
+// shard. The shard's clock follows that time and never goes back. An honest client sends the time
 // of the latest vote, which is only slightly old. A later time can be right if the clocks of
-// another group are wrong. It is then accepted only from the other participants.
+// another shard are wrong. It is then accepted only from the other participants.
 const MaxAhead = times.MaxAhead
 
 // checkClock records whether the shard's clock is ahead of the time at which the leader proposed

@@ -88,7 +88,7 @@ func TestAnIDWithAnotherContentChangesNothing(t *testing.T) {
 		"prepared for submitted": {wire.KindPrepare, prepare(1, writes("k"))},
 		"submitted for prepared": {wire.KindSubmit, submit(2, writes("p"))},
 		"other participants": {wire.KindPrepare, enc(&twopc.Prepare{
-			ID: tid(2), LowWater: 1, Members: []twopc.Member{{Group: 0, Session: 1}, {Group: 6, Session: 9}}, Work: writes("p"),
+			ID: tid(2), LowWater: 1, Members: []twopc.Member{{Shard: 0, Session: 1}, {Shard: 6, Session: 9}}, Work: writes("p"),
 		})},
 	} {
 		o.want(o.status(c.kind, c.body), txn.StatusMismatch, name)

@@ -28,7 +28,7 @@ func (n *Snapshot) VerifiedPiece(cursor []byte, budget int) (data, next []byte, 
 	v := &n.verifier
 	if v.staging == nil && len(cursor) == 0 {
 		const historyBytes = 1 // it keeps one block
-		state := State{newReader(NewDecoder(n.group, n.keys), n.op.Generation(), historyBytes)}
+		state := State{newReader(NewDecoder(n.shard, n.keys), n.op.Generation(), historyBytes)}
 		*v = verifier{staging: &Staging{state: state, discard: new(lastVersion)}, offsets: map[xxh3.Uint128]int{xxh3.Hash128(nil): 0}}
 	}
 	data, next, last, err = n.Piece(cursor, budget)

@@ -69,7 +69,7 @@ func (w *stepping) put(id int) {
 func (w *stepping) moment() {
 	w.seq++
 	p := &twopc.Prepare{ID: txn.ID{Client: 7, Seq: w.seq}, LowWater: w.seq,
-		Members: []twopc.Member{{Group: 0, Session: w.shards[0].session}, {Group: 1, Session: w.shards[1].session}}}
+		Members: []twopc.Member{{Shard: 0, Session: w.shards[0].session}, {Shard: 1, Session: w.shards[1].session}}}
 	settle := &twopc.Settle{ID: p.ID, Commit: true}
 	for _, m := range w.shards {
 		m.add(wire.KindPrepare, twopc.PrepareBody.Append(nil, p), ignore)

@@ -17,12 +17,12 @@ type holding struct {
 	// Offered are the slots of the outgoing move, which has the number Move.
 	Offered  slots.Set    `json:"Offered"`
 	Move     wire.Op      `json:"Move"`
-	Target   wire.GroupID `json:"Target"`
+	Target   wire.ShardID `json:"Target"`
 	Released bool         `json:"Released"`
 	Unsure   bool         `json:"Unsure"`
 }
 
-func holdingOf(g wire.GroupID, head *participant.Staging) holding {
+func holdingOf(g wire.ShardID, head *participant.Staging) holding {
 	o := head.Ownership()
 	return holding{Fact: o.Fact(g), Offered: o.Out.Slots, Move: o.Out.Number, Target: o.Out.Target, Released: o.Out.Released != 0,
 		Unsure: head.Level() >= feature.Slots && o.Generation != head.Op().Generation()}

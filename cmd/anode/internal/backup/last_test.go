@@ -23,7 +23,7 @@ func newLastCommit(t *testing.T) *lastCommit {
 	w.settle()
 	w.seq++
 	w.id = txn.ID{Client: 7, Seq: w.seq}
-	members := []twopc.Member{{Group: 0, Session: w.shards[0].session}, {Group: 1, Session: w.shards[1].session}}
+	members := []twopc.Member{{Shard: 0, Session: w.shards[0].session}, {Shard: 1, Session: w.shards[1].session}}
 	for id, m := range w.shards {
 		p := twopc.Prepare{ID: w.id, LowWater: w.seq, Members: members, Last: w.time}
 		p.Work.Writes = []txn.Write{{Key: w.key(id), Value: []byte("v")}}

@@ -18,7 +18,7 @@ func restoresMergedAdditions(t *testing.T) string {
 	w := newStepping(t, true)
 	w.seq++
 	p := &twopc.Prepare{ID: txn.ID{Client: 7, Seq: w.seq}, LowWater: w.seq,
-		Members: []twopc.Member{{Group: 0, Session: w.shards[0].session}, {Group: 1, Session: w.shards[1].session}}}
+		Members: []twopc.Member{{Shard: 0, Session: w.shards[0].session}, {Shard: 1, Session: w.shards[1].session}}}
 	settle, want := &twopc.Settle{ID: p.ID, Commit: true}, map[string]string{}
 	for id, m := range w.shards {
 		add := txn.Write{Key: w.key(id), Op: txn.OpAdd, Value: txn.Number(1)}

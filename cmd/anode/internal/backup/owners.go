@@ -24,14 +24,14 @@ type claim struct {
 type release struct {
 	slots  slots.Set
 	move   wire.Op
-	target wire.GroupID
+	target wire.ShardID
 	time   txn.Timestamp
 }
 
 func claimOf(id topology.ID, state *participant.Reader) claim {
 	o := state.Ownership()
 	return claim{
-		Fact:     o.Fact(wire.GroupID(id)),
+		Fact:     o.Fact(wire.ShardID(id)),
 		released: release{o.Released(), o.Out.Number, o.Out.Target, o.Out.Time},
 		unsure:   state.Level() >= feature.Slots && o.Generation != state.Generation(),
 	}

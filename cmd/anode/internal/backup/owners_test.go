@@ -40,7 +40,7 @@ func newResharding(t *testing.T) *resharding {
 
 // announce tells the nodes of the next shard.
 func (r *resharding) announce(node string) {
-	r.known.AddAddition(directory.Addition{ID: wire.GroupID(len(r.shards)), Members: []string{node}})
+	r.known.AddAddition(directory.Addition{ID: wire.ShardID(len(r.shards)), Members: []string{node}})
 	r.publish()
 }
 
@@ -51,7 +51,7 @@ func (r *resharding) command(id int, kind wire.Kind, body []byte) {
 	r.log(m)
 	r.steps = append(r.steps, m.state.Clock())
 	r.log(m)
-	r.known.AddSlots(m.state.Ownership().Fact(wire.GroupID(id)))
+	r.known.AddSlots(m.state.Ownership().Fact(wire.ShardID(id)))
 	r.publish()
 }
 
@@ -64,7 +64,7 @@ func (r *resharding) moveStep(id int, step move.Step) {
 func (r *resharding) load(from int, keys []move.Key) {
 	source := r.shards[from].state
 	out := source.Ownership().Out
-	m := move.Load{Source: wire.GroupID(from), Target: out.Target, Move: out.Number, Attempt: out.Attempt, Slots: out.Slots,
+	m := move.Load{Source: wire.ShardID(from), Target: out.Target, Move: out.Number, Attempt: out.Attempt, Slots: out.Slots,
 		Number: r.shards[out.Target].state.Ownership().In.Batches, Time: source.Clock(), Keys: keys}
 	if out.Released != 0 {
 		m.Last, m.Released, m.Time = true, out.Released, out.Time
@@ -75,7 +75,7 @@ func (r *resharding) load(from int, keys []move.Key) {
 // release copies slots while transactions run, and lets them go.
 func (r *resharding) release(from, to int, set slots.Set) {
 	source := r.shards[from].state
-	r.moveStep(from, move.Step{Action: move.Offer, Target: wire.GroupID(to), Slots: set})
+	r.moveStep(from, move.Step{Action: move.Offer, Target: wire.ShardID(to), Slots: set})
 	var c move.Copy
 	r.load(from, c.Batch(source.Store(), set, 1<<20))
 	r.steps = append(r.steps, r.work())
@@ -317,7 +317,7 @@ func ranksClaims(*testing.T) string {
 	} {
 		for id, claim := range c.claims {
 			if claim != nil {
-				claim.Shard = wire.GroupID(id)
+				claim.Shard = wire.ShardID(id)
 			}
 		}
 		if shares, orphans := assign(c.claims); slices.IndexFunc(shares, all.Equal) != c.want || orphans.Equal(all) != (c.want < 0) {

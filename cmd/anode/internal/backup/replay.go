@@ -146,7 +146,7 @@ func (a *Archive) replayShard(id topology.ID, at txn.Timestamp, then shifts, kee
 			if s.clock > at || lost.affect(s.generation, at) {
 				continue
 			}
-			r := &replay{Saved: multipaxos.NewSaved(participant.Config{Group: wire.GroupID(id), Map: a.shardMap()}, feature.Newest),
+			r := &replay{Saved: multipaxos.NewSaved(participant.Config{Shard: wire.ShardID(id), Map: a.shardMap()}, feature.Newest),
 				id: id, at: at, then: then, keep: keep, begun: s.checkpoint > 0, survived: lost.follow(s.generation)}
 			err := from.Replay(s.checkpoint, r, r.done)
 			if errors.Is(err, journal.ErrNewer) {

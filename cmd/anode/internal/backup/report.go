@@ -79,7 +79,7 @@ func (b *Backup) Report() (*Report, error) {
 		default:
 			r.Absent = append(r.Absent, id)
 		}
-		g := wire.GroupID(id)
+		g := wire.ShardID(id)
 		excused = excused.Union(slots.AtFounding(a.shardMap(), g)).Union(b.facts.Of(a.shardMap(), g).Slots)
 	}
 	r.Times, r.Saved = a.times(true, excused), timeOf(saved)

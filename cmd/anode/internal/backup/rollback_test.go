@@ -19,7 +19,7 @@ func ignore(participant.Result) {}
 
 // cutPower lets a shard begin its next generation with what is in its journal.
 func (w *world) cutPower(m *member) {
-	m.state = participant.New(participant.Config{Group: m.state.Group(), Map: w.node.Topology.Map})
+	m.state = participant.New(participant.Config{Shard: m.state.Shard(), Map: w.node.Topology.Map})
 	for _, e := range m.entries {
 		m.state.Apply(m.state.Applied()+1, e.proposed, e.commands, nil)
 	}

@@ -68,7 +68,7 @@ func (m *handover) work() txn.Timestamp {
 func (m *handover) handOver() {
 	s := m.shards[1]
 	learner, _, err := journal.Open(journal.Config{Dir: server.JournalDir(m.d.DataDir, 1), Incarnation: 1, SegmentBytes: 16 << 10,
-		Owner: journal.Owner{Cluster: 9, Founding: 77, Group: 1, Replica: journal.AnyReplica}}, &span{})
+		Owner: journal.Owner{Cluster: 9, Founding: 77, Shard: 1, Replica: journal.AnyReplica}}, &span{})
 	m.must(err)
 	m.t.Cleanup(learner.Abandon)
 	s.Abandon()

@@ -78,7 +78,7 @@ func (r *replica) startAt(checkpoint uint64) (*start, error) {
 		if r.first == 0 {
 			return nil, err
 		}
-		s := &start{generation: first.generation, holding: holding{Fact: slots.Fact{Shard: r.Owner.Group}}}
+		s := &start{generation: first.generation, holding: holding{Fact: slots.Fact{Shard: r.Owner.Shard}}}
 		if s.generation > 0 {
 			s.clock = r.first
 		}
@@ -93,7 +93,7 @@ func (r *replica) startAt(checkpoint uint64) (*start, error) {
 		clock:      head.Clock(),
 		generation: head.Op().Generation(),
 		clocks:     clocks{head.Clock(), head.Shift(), head.Undated()},
-		holding:    holdingOf(r.Owner.Group, head),
+		holding:    holdingOf(r.Owner.Shard, head),
 		hasUsers:   head.HasUsers(),
 	}
 	if usable, err := r.addLosses(s, head.Endings()); !usable {
@@ -110,7 +110,7 @@ func headOf(h *journal.History, founding topology.Map, checkpoint uint64) (*part
 		if err != nil {
 			return nil, err
 		}
-		state := participant.New(participant.Config{Group: h.Owner.Group, Map: founding}).Stage()
+		state := participant.New(participant.Config{Shard: h.Owner.Shard, Map: founding}).Stage()
 		err = state.Add(b[:n])
 		switch {
 		case state.Level() > feature.Newest:
@@ -119,7 +119,7 @@ func headOf(h *journal.History, founding topology.Map, checkpoint uint64) (*part
 			return state, nil
 		case err != nil || n < size || size >= maxHead:
 			return nil, fmt.Errorf("checkpoint %016x of shard %d is damaged: %w",
-				checkpoint, h.Owner.Group, errors.Join(err, participant.ErrSnapshot))
+				checkpoint, h.Owner.Shard, errors.Join(err, participant.ErrSnapshot))
 		}
 	}
 }

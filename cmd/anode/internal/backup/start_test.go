@@ -26,7 +26,7 @@ func (w *world) voteAlone() twopc.Vote {
 	m, id := w.shards[1], txn.ID{Client: 8, Seq: 1}
 	m.add(wire.KindOpenSession, wire.AppendValue(nil, &txn.OpenSession{Client: id.Client, First: 1}), ignore)
 	w.log(m)
-	p := &twopc.Prepare{ID: id, LowWater: 1, Members: []twopc.Member{{Group: 0, Session: 1}, {Group: 1, Session: m.state.Applied()}}}
+	p := &twopc.Prepare{ID: id, LowWater: 1, Members: []twopc.Member{{Shard: 0, Session: 1}, {Shard: 1, Session: m.state.Applied()}}}
 	p.Work.Writes = []txn.Write{{Key: w.key(1), Value: []byte("v")}}
 	m.add(wire.KindPrepare, twopc.PrepareBody.Append(nil, p), ignore)
 	w.log(m)

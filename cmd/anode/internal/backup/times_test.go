@@ -196,7 +196,7 @@ func followsAnotherNode(t *testing.T) string {
 // A no has no outcome in the log. It holds the end back until all shards have served for a while.
 func outlivesANo(t *testing.T) string {
 	w := newStepping(t, true)
-	p := &twopc.Prepare{ID: txn.ID{Client: 8, Seq: 1}, Members: []twopc.Member{{Group: 0}, {Group: 1}}, Work: txn.Work{Writes: []txn.Write{w.write(0)}}}
+	p := &twopc.Prepare{ID: txn.ID{Client: 8, Seq: 1}, Members: []twopc.Member{{Shard: 0}, {Shard: 1}}, Work: txn.Work{Writes: []txn.Write{w.write(0)}}}
 	w.shards[0].add(wire.KindPrepare, twopc.PrepareBody.Append(nil, p), ignore)
 	w.put(0)
 	at := w.now + 1

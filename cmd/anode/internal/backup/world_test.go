@@ -72,7 +72,7 @@ type transfer struct {
 	time   txn.Timestamp
 	no     bool
 	// because is a participant that has voted no.
-	because wire.GroupID
+	because wire.ShardID
 	ended   int // participants that have applied the outcome
 }
 
@@ -100,9 +100,9 @@ func newWorldWith(t testing.TB, seed uint64, shards int, segmentBytes int) *worl
 // addMember starts the next shard.
 func (w *world) addMember(skew txn.Timestamp, segmentBytes int) {
 	i := len(w.shards)
-	m := &member{state: participant.New(participant.Config{Group: wire.GroupID(i), Map: w.node.Topology.Map}), skew: skew, view: 1}
+	m := &member{state: participant.New(participant.Config{Shard: wire.ShardID(i), Map: w.node.Topology.Map}), skew: skew, view: 1}
 	cfg := journal.Config{Dir: server.JournalDir(w.node.DataDir, topology.ID(i)), Incarnation: 1, SegmentBytes: segmentBytes,
-		RingBytes: ringBytes, Owner: journal.Owner{Cluster: 9, Founding: 77, Group: wire.GroupID(i)}}
+		RingBytes: ringBytes, Owner: journal.Owner{Cluster: 9, Founding: 77, Shard: wire.ShardID(i)}}
 	var err error
 	if m.Journal, _, err = journal.Open(cfg, &span{}); err != nil {
 		w.t.Fatal(err)
@@ -210,7 +210,7 @@ func (w *world) prepare(a, b int) {
 	p := &twopc.Prepare{ID: x.id, LowWater: w.lowWater(), Secrets: twopc.SecretHashes{Commit: secrets[0].Hash(), Abort: secrets[1].Hash()}}
 	for i, id := range x.parts {
 		x.writes[i] = w.write(id)
-		p.Members = append(p.Members, twopc.Member{Group: wire.GroupID(id), Session: w.shards[id].session})
+		p.Members = append(p.Members, twopc.Member{Shard: wire.ShardID(id), Session: w.shards[id].session})
 	}
 	w.open = append(w.open, x)
 	for i, id := range x.parts {
@@ -224,7 +224,7 @@ func (w *world) voted(x *transfer, by int, r participant.Result) {
 	x.votes++
 	x.time = max(x.time, r.Time)
 	if r.Status != txn.StatusYes {
-		x.no, x.because = true, wire.GroupID(by)
+		x.no, x.because = true, wire.ShardID(by)
 	}
 	if x.votes < 2 {
 		return

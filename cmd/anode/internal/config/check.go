@@ -198,9 +198,9 @@ func (f *File) checkLayout(m *mistakes) {
 	}
 	inside(m, "shards", f.shards(), 1, MaxShards)
 	switch {
-	case len(f.Groups) > 0:
-		if f.shards() != len(f.Groups) {
-			m.add("shards is %d and placement lists %d: remove shards", f.Shards, len(f.Groups))
+	case len(f.Placement) > 0:
+		if f.shards() != len(f.Placement) {
+			m.add("shards is %d and placement lists %d: remove shards", f.Shards, len(f.Placement))
 		}
 	case f.Replicas < 1 || f.Replicas > topology.MaxReplicas || f.Replicas%2 == 0:
 		m.add("replicas is %d: choose an odd number up to %d", f.Replicas, topology.MaxReplicas)

@@ -38,13 +38,13 @@ type File struct {
 	KeyFile filePath `key:"key-file"`
 	// Encryption is off, on or required. See [File.defaultEncryption].
 	Encryption wire.Encryption `key:"encryption"`
-	// Shards is the number of shards. 0 stands for the length of Groups, or 1.
+	// Shards is the number of shards. 0 stands for the length of Shards, or 1.
 	Shards   int    `key:"shards"`
 	Replicas int    `key:"replicas"`
 	Nodes    []Node `key:"nodes"`
-	// Groups are the names of the members of each shard, the first leader first. By default, the
+	// Shards are the names of the members of each shard, the first leader first. By default, the
 	// shards are spread over the nodes.
-	Groups    [][]string    `key:"placement"`
+	Placement [][]string    `key:"placement"`
 	Heartbeat time.Duration `key:"heartbeat"`
 	Election  time.Duration `key:"election-timeout"`
 	// Lease is the length of leader leases, or 0. Drift is by how much two clocks may drift apart.
@@ -259,9 +259,9 @@ func (f *File) layout(m *mistakes) topology.Topology {
 	switch {
 	case len(*m) > 0:
 		return t // the mistakes have been reported
-	case len(f.Groups) > 0:
-		for _, members := range f.Groups {
-			t.Groups = append(t.Groups, topology.Group{Members: members})
+	case len(f.Placement) > 0:
+		for _, members := range f.Placement {
+			t.Groups = append(t.Groups, topology.Shard{Members: members})
 		}
 	default:
 		t.Groups = topology.Place(t.Nodes, f.shards(), f.Replicas)
@@ -275,5 +275,5 @@ func (f *File) layout(m *mistakes) topology.Topology {
 
 // shards returns the number of shards.
 func (f *File) shards() int {
-	return cmp.Or(f.Shards, len(f.Groups), 1)
+	return cmp.Or(f.Shards, len(f.Placement), 1)
 }

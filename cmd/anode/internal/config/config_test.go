@@ -74,7 +74,7 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-func TestGroupsOverrideThePlacement(t *testing.T) {
+func TestListedMembersOverrideThePlacement(t *testing.T) {
 	c, err := load(t, strings.Replace(good, "shards: 4\n", "placement: [[c, a, b], [b]]\n", 1))
 	if err != nil {
 		t.Fatal(err)

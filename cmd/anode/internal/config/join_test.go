@@ -59,7 +59,7 @@ func TestPortsOfAddedShardsCount(t *testing.T) {
 	}
 	file := directory.File{Name: "a", Directory: directory.New(&first.Server.Topology)}
 	file.Directory.AddShard(directory.Shard{Served: true})
-	for id := wire.GroupID(60); id < 70; id++ {
+	for id := wire.ShardID(60); id < 70; id++ {
 		file.Directory.Shards = append(file.Directory.Shards, directory.Shard{ID: id, Members: []string{"a"}})
 		file.Directory.Added = append(file.Directory.Added, directory.Addition{})
 	}

@@ -97,7 +97,7 @@ func TestAJoiningNodeLearnsTheStrongestSettings(t *testing.T) {
 // the data directory is only a hint to it.
 func TestAClientAsksTheNodesOfTheDataDirectory(t *testing.T) {
 	dir := t.TempDir()
-	stored := directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Group{{Members: []string{"n1"}}},
+	stored := directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: []string{"n1"}}},
 		Nodes: []topology.Node{{Name: "n1", Host: "10.0.0.1", Port: 7000}, {Name: "n5", Host: "10.0.0.5", Port: 7000}}})
 	stored.Founding = 1
 	if err := os.WriteFile(filepath.Join(dir, directory.FileName), (&directory.File{Name: "n5", Directory: stored}).Encode(), 0o600); err != nil {

@@ -176,7 +176,7 @@ func (r *Restore) awaitOwners(ctx context.Context) error {
 }
 
 func hasMoved(l *slots.Layout) bool {
-	for g := range wire.GroupID(l.Shards()) {
+	for g := range wire.ShardID(l.Shards()) {
 		if l.Version(g) != 0 {
 			return true
 		}
@@ -187,7 +187,7 @@ func hasMoved(l *slots.Layout) bool {
 // slotsOf returns the present slots of a shard, if the dump can be one of its cluster.
 func (r *Restore) slotsOf(id uint32) (slots.Set, error) {
 	l := link.Client(r.DB).Layout()
-	owned, all, owners := l.Fact(wire.GroupID(id)).Slots, uint32(l.Shards()), countOwners(l)
+	owned, all, owners := l.Fact(wire.ShardID(id)).Slots, uint32(l.Shards()), countOwners(l)
 	resharded := all != l.Founding().Shards || hasMoved(l)
 	switch {
 	case id >= all:

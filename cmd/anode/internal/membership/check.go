@@ -82,7 +82,7 @@ func (s State) checkMoves(p *Proposal, q Request) error {
 			closed = append(closed, m.Shard)
 			continue
 		}
-		down := s.down(wire.GroupID(m.Shard))
+		down := s.down(wire.ShardID(m.Shard))
 		all := slices.Concat(directory.Steps(m.Members, m.Wanted, down)...)
 		if waits := except(down, except(down, all)); len(waits) > 0 {
 			held, needed = append(held, m.Shard), append(needed, except(waits, needed)...)

@@ -33,7 +33,7 @@ func newWorld(nodes string, shards ...string) *world {
 		top.Nodes = append(top.Nodes, topology.Node{Name: name, Host: name, Port: 7000})
 	}
 	for _, members := range shards {
-		top.Groups = append(top.Groups, topology.Group{Members: strings.Split(members, "")})
+		top.Groups = append(top.Groups, topology.Shard{Members: strings.Split(members, "")})
 	}
 	return &world{Directory: directory.New(&top), edit: map[string]func(*client.NodeStatus){}}
 }
@@ -67,7 +67,7 @@ func (w *world) after(q Request) *world {
 }
 
 // step lets a shard take its next step.
-func (w *world) step(g wire.GroupID) *world {
+func (w *world) step(g wire.ShardID) *world {
 	w.Shards[g].Members = directory.Step(w.Shards[g].Members, w.Wanted(g), strings.Split(w.silent, ""))
 	return w
 }

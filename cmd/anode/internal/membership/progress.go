@@ -53,8 +53,8 @@ type Progress struct {
 
 // Meter measures the progress of a plan.
 type Meter struct {
-	shards  map[wire.GroupID]bool // that had to change
-	members map[wire.GroupID]bool // those of them whose members had to
+	shards  map[wire.ShardID]bool // that had to change
+	members map[wire.ShardID]bool // those of them whose members had to
 	total   float64               // the most work that was left
 	samples []sample              // of the last rateTime, each with less work left than the one before
 	// slotBytes is what a slot that has to move counts for. It is 0 if the command does not wait
@@ -69,9 +69,9 @@ type sample struct {
 
 // NewMeter returns a meter for a proposal that is carried out.
 func NewMeter(p *Proposal) *Meter {
-	m := &Meter{shards: map[wire.GroupID]bool{}, members: map[wire.GroupID]bool{}}
+	m := &Meter{shards: map[wire.ShardID]bool{}, members: map[wire.ShardID]bool{}}
 	for _, move := range p.Moves {
-		m.shards[wire.GroupID(move.Shard)], m.members[wire.GroupID(move.Shard)] = true, true
+		m.shards[wire.ShardID(move.Shard)], m.members[wire.ShardID(move.Shard)] = true, true
 	}
 	m.total = float64(p.Bytes + int64(p.Copies+len(p.Moves))*stepBytes)
 	if r := p.Resharding; r != nil {
@@ -79,7 +79,7 @@ func NewMeter(p *Proposal) *Meter {
 		m.total += float64(r.Bytes + stepBytes)
 		for _, one := range r.Shares {
 			if one.Now != one.Wanted {
-				m.shards[wire.GroupID(one.Shard)] = true
+				m.shards[wire.ShardID(one.Shard)] = true
 			}
 		}
 	} else if len(p.Nodes) == 0 {
@@ -95,13 +95,13 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 	var unreported []uint32
 	var sent int64
 	for i, final := range s.Directory.FinalSlots() {
-		d, g := s.Directory, wire.GroupID(i)
+		d, g := s.Directory, wire.ShardID(i)
 		seen := s.seen(g)
 		moves := m.slotBytes > 0 && (!final.Equal(d.SlotsOf(g).Slots) || seen.Move != nil || seen.Report() != nil && seen.Report().Move.Receiving)
 		if moves {
 			p.SlotsLeft += d.Awaited(g).Count()
 		}
-		if seen.Move != nil && d.Awaited(wire.GroupID(seen.Move.Target)).Overlaps(d.SlotsOf(g).Slots) { // or the report is older than the facts
+		if seen.Move != nil && d.Awaited(wire.ShardID(seen.Move.Target)).Overlaps(d.SlotsOf(g).Slots) { // or the report is older than the facts
 			sent += seen.Move.Bytes
 		}
 		m.members[g] = m.members[g] || i < len(d.Shards) && !directory.SameMembers(d.Shard(g).Members, d.Wanted(g)) || seen.Change != nil
@@ -145,7 +145,7 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 
 // changed reports whether a shard has the wanted members, and no longer needs any other node. The
 // directory says so when a majority has entered. Until the rest has, it survives fewer failures.
-func (s State) changed(g wire.GroupID) bool {
+func (s State) changed(g wire.ShardID) bool {
 	fact, seen := s.Directory.Shard(g), s.seen(g)
 	return directory.SameMembers(fact.Members, s.Directory.Wanted(g)) && directory.SameMembers(fact.Members, seen.Members()) &&
 		seen.Serves() && seen.Change == nil &&
@@ -160,7 +160,7 @@ func (s State) settled() bool {
 }
 
 // work returns what is left to do for a shard, in bytes.
-func (s State) work(g wire.GroupID) float64 {
+func (s State) work(g wire.ShardID) float64 {
 	fact, seen := s.Directory.Shard(g), s.seen(g)
 	left := float64(copies(fact.Members, directory.Steps(fact.Members, s.Directory.Wanted(g), s.down(g))))
 	if seen.Change != nil {

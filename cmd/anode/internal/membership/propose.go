@@ -197,7 +197,7 @@ func (s State) plan(q Request, drained []string) (directory.Plan, error) {
 			return plan, errors.New("a shard cannot go back to one replica, because a majority of its members must stay in each step\n" +
 				"Hint: keep three replicas, or dump the data and restore it into a new cluster")
 		}
-		if len(single.Members) == 1 && !slices.Contains(s.Directory.Staying(), wire.GroupID(single.Shard)) {
+		if len(single.Members) == 1 && !slices.Contains(s.Directory.Staying(), wire.ShardID(single.Shard)) {
 			return plan, printable.Errorf("shard %d has its only replica on %s, and is removed when it has been empty for the session-timeout\nHint: repeat the command then",
 				single.Shard, single.Members[0])
 		}
@@ -206,7 +206,7 @@ func (s State) plan(q Request, drained []string) (directory.Plan, error) {
 			"`%s`; or stop %[2]s, copy its data directory to the new machine, and start it there with its new --address", single.Shard, single.Members[0], q.command())
 	}
 	for g, wanted := range plan.Members {
-		s.pairZones(s.Directory.Shard(wire.GroupID(g)).Members, wanted)
+		s.pairZones(s.Directory.Shard(wire.ShardID(g)).Members, wanted)
 	}
 	return plan, err
 }
@@ -272,7 +272,7 @@ func (p *Proposal) describe(s State) {
 		p.Copies, p.Bytes = p.Copies+n, p.Bytes+int64(n)*m.Bytes
 	}
 	staying := next.Staying()
-	p.New = p.New || slices.ContainsFunc(staying, func(g wire.GroupID) bool { return !directory.SameMembers(next.Wanted(g), d.Wanted(g)) })
+	p.New = p.New || slices.ContainsFunc(staying, func(g wire.ShardID) bool { return !directory.SameMembers(next.Wanted(g), d.Wanted(g)) })
 	for _, name := range overview.Sorted(names(d)) {
 		n, _ := d.Node(name)
 		l := Load{Node: name, Zone: n.Zone, Now: s.replicas(name)}
@@ -314,7 +314,7 @@ func (p *Proposal) note(s State, next *directory.Directory) {
 		}
 	}
 	if len(weaker) > 0 {
-		f := wire.MaxFailures(len(next.Wanted(wire.GroupID(weaker[0]))))
+		f := wire.MaxFailures(len(next.Wanted(wire.ShardID(weaker[0]))))
 		p.Notes = append(p.Notes, fmt.Sprintf("%s will survive only %d %s", overview.ShardList(weaker), f, overview.Plural(f, "failure", "failures")))
 	}
 	for _, zone := range slices.Sorted(maps.Keys(crowded)) {
@@ -336,7 +336,7 @@ func (p *Proposal) note(s State, next *directory.Directory) {
 		}
 	}
 	for g, name := range s.Directory.Leaders() {
-		if id := wire.GroupID(g); name != "" && s.far(id, name) {
+		if id := wire.ShardID(g); name != "" && s.far(id, name) {
 			p.Notes = append(p.Notes, fmt.Sprintf("shard %d keeps its leader %s: %s is far from the other members, and no nearer to most of its clients",
 				g, s.seen(id).Leader, name))
 		}

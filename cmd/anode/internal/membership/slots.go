@@ -41,7 +41,7 @@ func (s State) resharding(next *directory.Directory) *Resharding {
 	}
 	r := &Resharding{}
 	for g, final := range next.FinalSlots() {
-		id := wire.GroupID(g)
+		id := wire.ShardID(g)
 		one := Share{Shard: uint32(g), Members: next.Wanted(id), New: g >= len(next.Shards), Now: next.SlotsOf(id).Slots.Count(), Wanted: final.Count()}
 		if one.Now+one.Wanted == 0 {
 			continue
@@ -156,7 +156,7 @@ func (s State) cores(drained []string) (sum int) {
 // gives it slots.
 func (p *Proposal) Unreachable(d *directory.Directory) error {
 	for g, wanted := range p.Plan.Slots {
-		if p.Resharding != nil && len(wanted) > 0 && d.Slots.Removed(wire.GroupID(g)) {
+		if p.Resharding != nil && len(wanted) > 0 && d.Slots.Removed(wire.ShardID(g)) {
 			return fmt.Errorf("shard %d was empty, and was removed before it heard of the plan\nHint: run 'anode rebalance --shards %d' again", g, p.Resharding.Wanted)
 		}
 	}

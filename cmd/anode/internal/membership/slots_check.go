@@ -60,7 +60,7 @@ func (s State) checkSlotRoom(n *overview.Node, next *directory.Directory) error 
 	var now, final, arriving slots.Set
 	added := 0
 	for g, set := range next.FinalSlots() {
-		id := wire.GroupID(g)
+		id := wire.ShardID(g)
 		has, gets := slices.Contains(next.Shard(id).Members, n.Node), slices.Contains(next.Wanted(id), n.Node)
 		if has {
 			now = now.Union(next.SlotsOf(id).Slots)

@@ -24,7 +24,7 @@ func (w *world) add() *world {
 }
 
 // move moves the slots that the plan takes from one shard to another.
-func (w *world) move(from, to wire.GroupID) *world {
+func (w *world) move(from, to wire.ShardID) *world {
 	source, target := w.SlotsOf(from), w.SlotsOf(to)
 	set := source.Slots.Intersect(w.WantedSlots(to))
 	w.AddSlots(slots.Fact{Shard: from, Version: source.Version + 1, Slots: source.Slots.Minus(set)},
@@ -32,7 +32,7 @@ func (w *world) move(from, to wire.GroupID) *world {
 	return w
 }
 
-func (w *world) remove(g wire.GroupID) *world {
+func (w *world) remove(g wire.ShardID) *world {
 	w.AddSlots(slots.Fact{Shard: g, Version: 99, Removed: true})
 	return w
 }
@@ -40,7 +40,7 @@ func (w *world) remove(g wire.GroupID) *world {
 // shares returns what nodes report about the slots.
 func (w *world) shares() (all []status.Share) {
 	for g, final := range w.FinalSlots() {
-		if id := wire.GroupID(g); len(w.Plan.Slots) > 0 || w.Resharded() {
+		if id := wire.ShardID(g); len(w.Plan.Slots) > 0 || w.Resharded() {
 			all = append(all, status.Share{Owned: w.SlotsOf(id).Slots.Count(), Wanted: final.Count(), Awaited: w.Awaited(id).Count(), Unused: w.Unused(id)})
 		}
 	}

@@ -16,7 +16,7 @@ type State struct {
 }
 
 // seen returns what the nodes report about a shard.
-func (s State) seen(g wire.GroupID) *overview.Shard { return s.Cluster.Shard(uint32(g)) }
+func (s State) seen(g wire.ShardID) *overview.Shard { return s.Cluster.Shard(uint32(g)) }
 
 // names returns the nodes of a directory.
 func names(d *directory.Directory) (all []string) {
@@ -45,12 +45,12 @@ func (s State) answers(name string) bool {
 // forms reports whether a shard is new, and will serve in a moment because all of its nodes answer.
 // A plan can count on it.
 func (s State) forms(g uint32) bool {
-	id := wire.GroupID(g)
+	id := wire.ShardID(g)
 	return s.Directory.Unused(id) && !slices.ContainsFunc(s.Directory.Shard(id).Members, func(name string) bool { return !s.answers(name) })
 }
 
 // down returns the nodes that would hold up a step of a shard.
-func (s State) down(g wire.GroupID) []string {
+func (s State) down(g wire.ShardID) []string {
 	down := slices.DeleteFunc(names(s.Directory), s.answers)
 	for _, r := range s.seen(g).Replicas {
 		if !r.TakesPart() && s.answers(r.Node) {
@@ -66,7 +66,7 @@ func (s State) sick(name string) bool {
 }
 
 // far reports whether the leader of a shard passes over a node for its distance.
-func (s State) far(g wire.GroupID, name string) bool {
+func (s State) far(g wire.ShardID, name string) bool {
 	report := s.seen(g).Report()
 	return report != nil && slices.Contains(report.Far, name)
 }
@@ -77,8 +77,8 @@ func (s State) leadersSpread() bool {
 	best, leads, most := map[string]int{}, map[string]int{}, 0
 	var members []string
 	for g, name := range s.Directory.Leaders() {
-		if seen := s.seen(wire.GroupID(g)); name != "" {
-			if s.sick(name) || s.far(wire.GroupID(g), name) {
+		if seen := s.seen(wire.ShardID(g)); name != "" {
+			if s.sick(name) || s.far(wire.ShardID(g), name) {
 				name = seen.Leader
 			}
 			best[name]++

@@ -29,7 +29,7 @@ func world() *client.ClusterStatus {
 		s.Nodes = append(s.Nodes, client.NodeStatus{Node: n})
 	}
 	for range 2 {
-		s.Topology.Groups = append(s.Topology.Groups, topology.Group{Members: []string{"n1", "n2", "n3"}})
+		s.Topology.Groups = append(s.Topology.Groups, topology.Shard{Members: []string{"n1", "n2", "n3"}})
 	}
 	return s
 }
