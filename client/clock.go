@@ -26,7 +26,7 @@ func (c *Client) NowFor(ctx context.Context, key string) (time.Time, error) {
 	if err := c.checkKey("now", key); err != nil {
 		return time.Time{}, err
 	}
-	t, err := c.timeOfDay(ctx, c.conn.Placement().ClockOf(key), "now", key)
+	t, err := c.timeOfDay(ctx, c.conn.Routing().ClockOf(key), "now", key)
 	return time.Unix(0, int64(t)), err
 }
 
@@ -37,7 +37,7 @@ func (c *Client) askTime(ctx context.Context, op, key string) (*conn.ShardClock,
 			return c.conn.Clock(), touchAny(ctx, c, Op{Name: op})
 		}
 		for {
-			p := c.conn.Placement()
+			p := c.conn.Routing()
 			if err := c.touch(ctx, Op{op, key}, p.Layout(), false, p.ShardOf(key)); !hasKind(err, errMoved) {
 				return p.ClockOf(key), err
 			}

@@ -189,7 +189,7 @@ func readTogether(ctx context.Context, c *Client, keys []string) ([][]byte, erro
 	var of slots.Set
 	for _, key := range keys {
 		if !of.HasKey([]byte(key)) { // whole shards keep the set short
-			shard := c.conn.Layout().Fact(wire.ShardID(c.ShardOf(key)))
+			shard := c.conn.Layout().Entry(wire.ShardID(c.ShardOf(key)))
 			of = of.Union(shard.Slots).Union(slots.OfKey([]byte(key)))
 		}
 	}

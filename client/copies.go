@@ -137,7 +137,7 @@ func (c *Client) holders(ctx context.Context, of slots.Set, at txn.Timestamp) (*
 	}
 	shards = nil
 	for g := range wire.ShardID(l.Shards()) {
-		if !l.Fact(g).Removed {
+		if !l.Entry(g).Removed {
 			shards = append(shards, g)
 		}
 	}
@@ -154,10 +154,10 @@ func (c *cursor) dropForeign(s *shardCursor) {
 	if !s.next.Copy {
 		return
 	}
-	own := c.layout.Fact(s.next.Shard)
+	own := c.layout.Entry(s.next.Shard)
 	var taken slots.Set
 	for g := range wire.ShardID(c.layout.Shards()) {
-		if other := c.layout.Fact(g); other.Changed > own.Changed {
+		if other := c.layout.Entry(g); other.Changed > own.Changed {
 			taken = taken.Union(other.Slots)
 		} else {
 			taken = taken.Union(other.Slots.Minus(own.Slots))
@@ -185,7 +185,7 @@ func (c *cursor) readCopies() {
 		return
 	}
 	slices.SortStableFunc(c.shards, func(a, b shardCursor) int {
-		return cmp.Compare(c.layout.Fact(b.next.Shard).Changed, c.layout.Fact(a.next.Shard).Changed)
+		return cmp.Compare(c.layout.Entry(b.next.Shard).Changed, c.layout.Entry(a.next.Shard).Changed)
 	})
 	for _, held := range c.copies {
 		i := slices.IndexFunc(c.shards, func(s shardCursor) bool { return s.next.Shard == wire.ShardID(held.Shard) })

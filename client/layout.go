@@ -10,7 +10,7 @@ func (c *Client) Shards() uint32 { return uint32(c.conn.Layout().Shards()) }
 // ShardOf returns the shard that a key belongs to now. Shards are numbered from 0. Keys with the
 // same hash tag always share a shard; see the package documentation. The result changes when
 // `anode rebalance` moves the key. A client that makes no calls learns of that a second later.
-func (c *Client) ShardOf(key string) uint32 { return uint32(c.conn.Placement().ShardOf(key)) }
+func (c *Client) ShardOf(key string) uint32 { return uint32(c.conn.Routing().ShardOf(key)) }
 
 // Replicas returns the present number of replicas of the shard that has the fewest.
 func (c *Client) Replicas() int {

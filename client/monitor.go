@@ -40,10 +40,10 @@ type Monitor struct {
 	servers []string    // of the configuration
 	nodes   []monitored // as in the topology
 	nonce   wire.View   // of the last question
-	// directoryNonce is that of the questions for the directory in the present call. heard: one of
+	// metadataNonce is that of the questions for the directory in the present call. heard: one of
 	// them was answered.
-	directoryNonce wire.View
-	heard          bool
+	metadataNonce wire.View
+	heard         bool
 }
 
 // monitored is what the monitor knows about a node.
@@ -75,7 +75,7 @@ func OpenMonitor(ctx context.Context, cfg Config) (*Monitor, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Monitor{d: d, servers: cfg.Servers, nodes: make([]monitored, len(d.Known.Topology.Nodes)), nonce: d.Nonce, directoryNonce: ^d.Nonce}, nil
+	return &Monitor{d: d, servers: cfg.Servers, nodes: make([]monitored, len(d.Known.Topology.Nodes)), nonce: d.Nonce, metadataNonce: ^d.Nonce}, nil
 }
 
 // Close closes the monitor.
@@ -93,7 +93,7 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 		m.nodes[i].reset()
 	}
 	m.resolve(ctx)
-	m.directoryNonce, m.heard = m.directoryNonce+1, false
+	m.metadataNonce, m.heard = m.metadataNonce+1, false
 	var servers []wire.Addr
 	in := make([]transport.Datagram, conn.RecvBatch)
 	limit, askAt := m.d.Env().Now().Add(times.StatusWait), time.Time{}
@@ -108,7 +108,7 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 					servers = m.resolveServers(ctx)
 					limit = limit.Add(m.d.Env().Since(now))
 				}
-				m.askDirectory(servers...)
+				m.askMetadata(servers...)
 			}
 			first, askAt = false, m.d.Env().Now().Add(times.DiscoveryRetry)
 		}
@@ -177,7 +177,7 @@ func (m *Monitor) ask(first bool) error {
 		if !n.awaited() {
 			continue
 		}
-		m.askDirectory(n.addr)
+		m.askMetadata(n.addr)
 		// A node of another address family is silent.
 		if err := m.askStatus(n, !first); err != nil && !errors.Is(err, transport.ErrAddress) {
 			return err
@@ -203,9 +203,9 @@ func (m *Monitor) receive(a *baseport.Answer) (news, refused bool) {
 		return true, false
 	}
 	if a.Again {
-		m.askDirectory(a.From)
+		m.askMetadata(a.From)
 	}
-	news = m.readDirectory(a.Frames)
+	news = m.readMetadata(a.Frames)
 	for i := range m.nodes {
 		switch n := &m.nodes[i]; {
 		case n.addr != a.From || n.answer != nil:
@@ -284,20 +284,20 @@ func (m *Monitor) resolveServers(ctx context.Context) []wire.Addr {
 	return append(first, other...)
 }
 
-// askDirectory asks for the directory. The question has a datagram of its own, because a node
+// askMetadata asks for the directory. The question has a datagram of its own, because a node
 // answers only one question in each.
-func (m *Monitor) askDirectory(addrs ...wire.Addr) {
+func (m *Monitor) askMetadata(addrs ...wire.Addr) {
 	for _, to := range addrs {
-		_ = m.d.Base.Ask(to, conn.TopologyRequest(m.directoryNonce, m.d.Founding, m.d.Digest)) // the question is repeated
+		_ = m.d.Base.Ask(to, conn.TopologyRequest(m.metadataNonce, m.d.Founding, m.d.Digest)) // the question is repeated
 	}
 }
 
-// readDirectory takes what a datagram says about the directory. It reports whether there are nodes
+// readMetadata takes what a datagram says about the directory. It reports whether there are nodes
 // to be asked that were not known, or not at this address.
-func (m *Monitor) readDirectory(frames []wire.Frame) (news bool) {
+func (m *Monitor) readMetadata(frames []wire.Frame) (news bool) {
 	for _, f := range frames {
 		switch {
-		case f.Kind != wire.KindTopologyReply || f.View != m.directoryNonce || f.Op == 0:
+		case f.Kind != wire.KindTopologyReply || f.View != m.metadataNonce || f.Op == 0:
 		case m.d.Founding == 0 || uint64(f.Op) == m.d.Founding:
 			m.heard = true
 			if reply, ok := conn.DecodeTopology(f.Body); ok && reply.Topology.Cluster == m.d.Known.Topology.Cluster {

@@ -108,7 +108,7 @@ func (c *cursor) place(ctx context.Context) (err error) {
 		return nil
 	}
 	if c.rounds > 0 && (q.Time != 0 || l.Kept(c.layout, c.slots)) {
-		if slices.ContainsFunc(c.shards, func(s shardCursor) bool { return s.more && l.Fact(s.next.Shard).Removed }) {
+		if slices.ContainsFunc(c.shards, func(s shardCursor) bool { return s.more && l.Entry(s.next.Shard).Removed }) {
 			return newError("scan", "", ErrTooOld, slots.ErrRemoved)
 		}
 		c.layout = l

@@ -37,23 +37,23 @@ func TestStampsOfAddedShards(t *testing.T) {
 
 func TestCopiesLoseTheKeysThatOthersHaveTaken(t *testing.T) {
 	slot := slots.OfKey([]byte("moves"))
-	released := slots.Fact{Version: 3, Changed: 100, Slots: slots.All().Minus(slot)}
-	taken := slots.Fact{Shard: 1, Version: 4, Changed: 101, Slots: slot}
+	released := slots.Entry{Version: 3, Changed: 100, Slots: slots.All().Minus(slot)}
+	taken := slots.Entry{Shard: 1, Version: 4, Changed: 101, Slots: slot}
 	for _, c := range []struct {
-		facts slots.Facts
-		left  int
-	}{{slots.Facts{released}, 2}, {slots.Facts{taken}, 1}, {slots.Facts{released, taken}, 1}} {
+		entries slots.Entries
+		left    int
+	}{{slots.Entries{released}, 2}, {slots.Entries{taken}, 1}, {slots.Entries{released, taken}, 1}} {
 		s := shardCursor{pairs: []txn.Pair{{Key: []byte("moves")}, {Key: []byte("stays")}}}
 		s.next.Copy = true
-		cur := cursor{layout: slots.NewLayout(topology.NewMap(1), 2, c.facts)}
+		cur := cursor{layout: slots.NewLayout(topology.NewMap(1), 2, c.entries)}
 		if cur.dropForeign(&s); len(s.pairs) != c.left {
-			t.Errorf("with the facts %v, %d keys are left", c.facts, len(s.pairs))
+			t.Errorf("with the facts %v, %d keys are left", c.entries, len(s.pairs))
 		}
 	}
 }
 
 func TestTheCopyOfASourceBeatsThatOfItsTarget(t *testing.T) {
-	released := slots.Facts{{Shard: 1, Version: 3, Changed: 100}}
+	released := slots.Entries{{Shard: 1, Version: 3, Changed: 100}}
 	cur := cursor{layout: slots.NewLayout(topology.NewMap(2), 2, released), shards: make([]shardCursor, 2), copies: []Copy{{Shard: 0}, {Shard: 1}}}
 	for g, value := range []string{"old", "new"} {
 		cur.shards[g].next.Shard, cur.shards[g].pairs = wire.ShardID(g), []txn.Pair{{Key: []byte("k"), Value: []byte(value)}}

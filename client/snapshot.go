@@ -60,7 +60,7 @@ func (c *Client) snapshotBeside(ctx context.Context, copies []Copy) (*Snapshot, 
 		l, shards := c.holders(ctx, slots.All(), 0)
 		if shards = slices.DeleteFunc(shards, func(g wire.ShardID) bool { return hasCopy(copies, g) }); len(shards) == 0 {
 			for g := range wire.ShardID(l.Shards()) { // an earlier time would need former owners, too
-				s.at = max(s.at, txn.Timestamp(l.Fact(g).Changed)+1)
+				s.at = max(s.at, txn.Timestamp(l.Entry(g).Changed)+1)
 			}
 			return s, nil
 		}

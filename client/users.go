@@ -15,7 +15,7 @@ import (
 func (c linkedClient) Serving() (shards []wire.ShardID) {
 	l := c.conn.Layout()
 	for g := range wire.ShardID(l.Shards()) {
-		if f := l.Fact(g); !f.Removed && (len(f.Slots) > 0 || f.Version != 0) {
+		if f := l.Entry(g); !f.Removed && (len(f.Slots) > 0 || f.Version != 0) {
 			shards = append(shards, g)
 		}
 	}

@@ -130,7 +130,7 @@ func (a *auditor) left(h *host) {
 	if a.changes.counts["replicas deleted"]++; h.disk.Replica == Guest {
 		a.changes.counts["learners deleted"]++
 	}
-	published := a.g.newestFacts().epoch
+	published := a.g.newestEntries().epoch
 	for _, other := range a.g.hosts {
 		f := &other.disk.Formation
 		a.demand(f.Stage != Served || f.Epoch < published || f.Epoch.Generation() < a.epoch.Generation() ||

@@ -95,7 +95,7 @@ func (e *changer) found() error {
 		e.clients()
 		e.advanceNodes()
 		if !slices.ContainsFunc(e.hosts, func(h *host) bool {
-			return !h.facts.served || h.core != nil && (h.applied == 0 || e.durability != inMemory && h.journal.disk.last() == 0)
+			return !h.entries.served || h.core != nil && (h.applied == 0 || e.durability != inMemory && h.journal.disk.last() == 0)
 		}) {
 			return nil
 		}
@@ -111,8 +111,8 @@ func (e *changer) advanceNodes() {
 	if e.rng.Intn(e.gossip) == 0 {
 		x, y := e.anyHost(), e.anyHost()
 		if e.up(x) && e.up(y) && !e.cuts[x.id][y.id] && !e.cuts[y.id][x.id] {
-			e.inform(x, &y.facts)
-			e.inform(y, &x.facts)
+			e.inform(x, &y.entries)
+			e.inform(y, &x.entries)
 		}
 	}
 	for _, h := range e.hosts {
@@ -132,13 +132,13 @@ func (e *changer) replan() {
 	}
 	h := e.anyHost()
 	e.plans++
-	plan := facts{plan: e.plans, wanted: h.facts.members}
+	plan := entries{plan: e.plans, wanted: h.entries.members}
 	if e.plans == 1 || e.rng.Intn(4) > 0 {
 		plan.wanted = nil
 		for _, id := range e.rng.Perm(e.n)[:[]int{3, 3, 5}[e.rng.Intn(3)]] {
 			plan.wanted = append(plan.wanted, e.hosts[id].name())
 		}
-	} else if !directory.SameMembers(h.facts.members, h.facts.wanted) {
+	} else if !directory.SameMembers(h.entries.members, h.entries.wanted) {
 		e.count("plans cancelled")
 	}
 	if e.rng.Intn(3) == 0 {
@@ -229,7 +229,7 @@ func (e *changer) end(h *host, how ending) bool {
 	case diskless:
 		e.count("disks lost")
 		e.wipe(h)
-		h.facts = e.anyHost().facts // a node with a new disk asks another one
+		h.entries = e.anyHost().entries // a node with a new disk asks another one
 	}
 	if !harmless && e.faultsAre != minorityFails {
 		e.auditor.decided = ^Epoch(0) // any generation may end
@@ -268,7 +268,7 @@ func (e *changer) mayDamage(h *host) bool {
 	if e.faultsAre != minorityFails || slices.Contains(e.damaged, h) {
 		return true
 	}
-	if len(e.damaged) > 0 || slices.ContainsFunc(e.hosts, func(h *host) bool { return len(h.facts.members) == 1 }) {
+	if len(e.damaged) > 0 || slices.ContainsFunc(e.hosts, func(h *host) bool { return len(h.entries.members) == 1 }) {
 		return false
 	}
 	e.damaged = append(e.damaged, h)
@@ -287,7 +287,7 @@ func (e *changer) noteRepairs() {
 			return h.core != nil && h.core.status == Normal && h.core.lastNormal == s.core.lastNormal && !h.core.journal.lags
 		}
 		return !slices.ContainsFunc(e.hosts, func(other *host) bool {
-			return slices.Contains(other.facts.wanted, h.name()) || slices.Contains(other.facts.members, h.name())
+			return slices.Contains(other.entries.wanted, h.name()) || slices.Contains(other.entries.members, h.name())
 		})
 	})
 }
@@ -361,12 +361,12 @@ func (e *changer) converge() error {
 			}
 		}
 	}
-	return fmt.Errorf("all is healed, and the group stands still with the plan %v:%s", e.newestFacts().wanted, e.standings())
+	return fmt.Errorf("all is healed, and the group stands still with the plan %v:%s", e.newestEntries().wanted, e.standings())
 }
 
 // planIsDone reports whether the wanted members follow a leader, and no other host has a replica.
 func (e *changer) planIsDone(leader *host) bool {
-	f, names := e.newestFacts(), leader.core.conf.names
+	f, names := e.newestEntries(), leader.core.conf.names
 	if f.epoch != leader.core.formation.Epoch || directory.Step(names, f.wanted, nil) != nil {
 		return false
 	}

@@ -47,7 +47,7 @@ func (s *scenario) tendNodes() {
 	for _, h := range s.hosts {
 		for _, other := range s.hosts {
 			if !s.cuts[[2]ReplicaID{other.id, h.id}] {
-				s.inform(h, &other.facts)
+				s.inform(h, &other.entries)
 			}
 		}
 		if s.tend(h); h.core == nil || s.durability == inMemory || slices.Contains(s.script.stalled, h.id) {
@@ -60,7 +60,7 @@ func (s *scenario) tendNodes() {
 }
 
 func (s *scenario) plan(a *arguments) {
-	plan := facts{plan: s.newestFacts().plan + 1}
+	plan := entries{plan: s.newestEntries().plan + 1}
 	for _, id := range a.replicas() {
 		plan.wanted = append(plan.wanted, strconv.Itoa(int(id)))
 	}

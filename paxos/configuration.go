@@ -74,7 +74,7 @@ func (f *configuration) learner() bool { return f.cfg.Name != "" && f.names == n
 
 // wanted reports whether the directory makes this replica a member, now or later.
 func (f *configuration) wanted() bool {
-	d, name := f.cfg.Directory, f.cfg.Name
+	d, name := f.cfg.Metadata, f.cfg.Name
 	return slices.Contains(d.Members, name) || slices.Contains(d.Next, name) || slices.Contains(d.Wanted, name)
 }
 
@@ -111,7 +111,7 @@ func (f *configuration) precedes(e Epoch, names []string) bool {
 
 // superseded reports whether the directory has a later configuration than this replica's.
 func (f *configuration) superseded() bool {
-	return f.cfg.Name != "" && f.cfg.Past.Served && f.precedes(f.cfg.Past.Epoch, f.cfg.Directory.Members)
+	return f.cfg.Name != "" && f.cfg.Past.Served && f.precedes(f.cfg.Past.Epoch, f.cfg.Metadata.Members)
 }
 
 // outdated reports whether this replica knows that its configuration has ended.
@@ -119,7 +119,7 @@ func (f *configuration) outdated() bool { return f.later.known() || f.superseded
 
 // asksLeader reports whether the directory asks the leader for other members or another leader.
 func (f *configuration) asksLeader() bool {
-	d := f.cfg.Directory
+	d := f.cfg.Metadata
 	return f.cfg.Name != "" && (d.Next != nil || d.Leader != "" && d.Leader != f.cfg.Name)
 }
 
@@ -144,7 +144,7 @@ func (f *configuration) named() bool {
 
 // planned returns the members that are to follow the present ones, or nil.
 func (f *configuration) planned() []string {
-	d := f.cfg.Directory
+	d := f.cfg.Metadata
 	if d.Next == nil || f.cfg.Past.Epoch != f.formation.Epoch || !slices.Equal(d.Members, f.names) || slices.Equal(d.Next, f.names) {
 		return nil
 	}
@@ -153,7 +153,7 @@ func (f *configuration) planned() []string {
 
 // joining returns the nodes that the directory adds in the next step.
 func (f *configuration) joining() []string {
-	return slices.DeleteFunc(slices.Clone(f.cfg.Directory.Next), func(name string) bool { return slices.Contains(f.names, name) })
+	return slices.DeleteFunc(slices.Clone(f.cfg.Metadata.Next), func(name string) bool { return slices.Contains(f.names, name) })
 }
 
 // isStep reports whether one change leads to some members. A majority of the present ones stays, so
@@ -202,7 +202,7 @@ func (f *configuration) noteChosen(now Time, r *reconfigure) {
 // preferredLeader returns a list of the member to which the directory wants this leader to hand
 // over, or nil.
 func (f *configuration) preferredLeader(ledFor Duration) []string {
-	d := f.cfg.Directory
+	d := f.cfg.Metadata
 	if d.Leader == f.cfg.Name || !slices.Contains(f.names, d.Leader) || d.Next != nil && !slices.Contains(d.Next, d.Leader) ||
 		ledFor < times.SettleElections*f.cfg.Timing.Election {
 		return nil

@@ -100,8 +100,8 @@ type Core struct {
 // replica has lost its state and recovers. Otherwise it takes part in forming the group.
 func New(cfg Config, promise Promise, now Time) (*Core, error) {
 	unnamed := len(promise.Names) == 0
-	if cfg.Directory == nil {
-		cfg.Directory = new(Directory)
+	if cfg.Metadata == nil {
+		cfg.Metadata = new(Metadata)
 	}
 	if err := cfg.place(&promise); err != nil {
 		return nil, err

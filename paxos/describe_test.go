@@ -92,7 +92,7 @@ func bodies(entries [][]byte) string {
 
 // summary describes a replica in one line.
 func (h *host) summary() string {
-	if h.core == nil && h.facts.members != nil && h.disk.Incarnation == 0 {
+	if h.core == nil && h.entries.members != nil && h.disk.Incarnation == 0 {
 		return fmt.Sprintf("%d has no replica", h.id)
 	}
 	if h.core == nil {

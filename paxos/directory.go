@@ -10,10 +10,10 @@ import (
 // [Message.From] and [Envelope.Node].
 const Guest ReplicaID = 0xFFFD
 
-// Directory is what the node of a replica knows about the group. Logs decide, and the directory
+// Metadata is what the node of a replica knows about the group. Logs decide, and the directory
 // only reports: it may be behind the replica, or ahead of it. The core does not modify the lists,
 // and neither may its owner.
-type Directory struct {
+type Metadata struct {
 	// Members are the nodes of the published configuration, by replica number. Its epoch is the
 	// epoch of [Past], which is set at the same time.
 	Members []string
@@ -27,12 +27,12 @@ type Directory struct {
 	Urgent bool
 }
 
-// SetDirectory replaces [Config.Past] and [Config.Directory]. The node's disk must have both.
-func (c *Core) SetDirectory(p Past, d Directory) {
+// SetMetadata replaces [Config.Past] and [Config.Metadata]. The node's disk must have both.
+func (c *Core) SetMetadata(p Past, d Metadata) {
 	if p.Epoch != c.cfg.Past.Epoch {
 		c.guests.publishedAt = c.now
 	}
-	c.cfg.Directory = &d
+	c.cfg.Metadata = &d
 	c.SetPast(p)
 }
 
@@ -67,13 +67,13 @@ func (c *Config) place(p *Promise) error {
 		// An older version wrote it, and the members have changed since.
 		*p = Promise{Cluster: p.Cluster, Group: p.Group, Incarnation: p.Incarnation, Founding: p.Founding}
 	}
-	switch i := slices.Index(c.Directory.Members, c.Name); {
+	switch i := slices.Index(c.Metadata.Members, c.Name); {
 	case p.Formation.DiskID == 0 && i < 0:
 		p.Replica, p.Formation.Epoch, p.View = Guest, c.Past.Epoch, c.Past.Epoch.First()
 	case p.Formation.DiskID == 0:
-		p.Replica, p.Formation.Epoch, p.Names = ReplicaID(i), Epoch(published), c.Directory.Members
+		p.Replica, p.Formation.Epoch, p.Names = ReplicaID(i), Epoch(published), c.Metadata.Members
 	case p.Replica != Guest && published == 0 && own == 0:
-		p.Names = c.Directory.Members
+		p.Names = c.Metadata.Members
 	}
 	names := p.Names
 	if p.Replica == Guest {

@@ -49,7 +49,7 @@
 //
 // The members change by a log entry, the last one of their configuration. A replica that is to
 // become a member first copies the state, in the status Learning. docs/design/members.md has the
-// steps and the rules. The owner passes on what its node knows ([Core.SetDirectory]), maps
+// steps and the rules. The owner passes on what its node knows ([Core.SetMetadata]), maps
 // addresses to the names of nodes, and acts on [Ready.Members] and [Ready.Left].
 //
 // A part of the protocol can be offloaded to kernel programs: they acknowledge entries in the name

@@ -21,7 +21,7 @@ import (
 // because this replica has entered a configuration or has ended.
 func (c *Core) changeMembers() bool {
 	c.forgetLater()
-	switch d := c.cfg.Directory; {
+	switch d := c.cfg.Metadata; {
 	case c.conf.outdated():
 		c.pollGuests(d.Members, c.conf.later.names)
 		if c.followLater() {
@@ -56,7 +56,7 @@ func (c *Core) forgetLater() {
 // followLater takes the next step towards a later configuration, and reports whether this replica
 // has entered it.
 func (c *Core) followLater() bool {
-	l, d := &c.conf.later, c.cfg.Directory
+	l, d := &c.conf.later, c.cfg.Metadata
 	beyond := c.hasLog() && c.log.chosen > l.start()
 	if c.conf.named() && beyond && !c.holdsStart() {
 		c.learning.askForView(l, &c.guests)

@@ -70,7 +70,7 @@ type host struct {
 	// wrong is how far its wall clock is ahead.
 	wrong   Duration
 	archive *testArchive // or nil
-	facts   facts        // the directory of a named host
+	entries entries      // the directory of a named host
 }
 
 // packet is a frame for one replica.
@@ -124,8 +124,8 @@ func (g *group) start(h *host) {
 	cfg.Journal, cfg.AwaitSync, cfg.Saved = g.durability != inMemory, g.durability == journalOnDisk || h.awaitsSync, h.saved
 	if g.named {
 		cfg.Name, cfg.Levels = h.name(), Levels{feature.Oldest, feature.Oldest}
-		past, d := h.facts.told()
-		cfg.Past, cfg.Directory = past, &d
+		past, d := h.entries.told()
+		cfg.Past, cfg.Metadata = past, &d
 	}
 	core, err := New(cfg, h.disk, h.clock(g.now))
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 // A group whose members change runs on named hosts. The name of a host is its number, which need
 // not be that of its replica. Each host has its own directory, which can be far behind.
 
-// facts is what the directory of a host says about the group.
-type facts struct {
+// entries is what the directory of a host says about the group.
+type entries struct {
 	served  bool
 	epoch   Epoch
 	members []string
@@ -24,7 +24,7 @@ type facts struct {
 }
 
 // merge takes the later version of each fact, and reports whether one is new.
-func (f *facts) merge(other *facts) (news bool) {
+func (f *entries) merge(other *entries) (news bool) {
 	if other.served && (!f.served || other.epoch > f.epoch) {
 		f.served, f.epoch, f.members, news = true, other.epoch, other.members, true
 	}
@@ -35,9 +35,9 @@ func (f *facts) merge(other *facts) (news bool) {
 }
 
 // told returns what a node tells its replica.
-func (f *facts) told() (Past, Directory) {
+func (f *entries) told() (Past, Metadata) {
 	return Past{Served: f.served, Epoch: f.epoch},
-		Directory{Members: f.members, Next: directory.Step(f.members, f.wanted, nil), Wanted: f.wanted, Leader: f.leader}
+		Metadata{Members: f.members, Next: directory.Step(f.members, f.wanted, nil), Wanted: f.wanted, Leader: f.leader}
 }
 
 // newNamedGroup returns hosts of which the first ones are the members.
@@ -50,7 +50,7 @@ func newNamedGroup(hosts, members int, seed int64, timing Timing, limits Limits)
 func (g *group) nameHosts(members int) {
 	g.named = true
 	for _, h := range g.hosts {
-		h.facts.members = namesOf(g.hosts[:members])
+		h.entries.members = namesOf(g.hosts[:members])
 	}
 }
 
@@ -97,7 +97,7 @@ func (g *group) fromMember(h *host, p packet) bool {
 
 // tend starts the replica of a host, if its node would.
 func (g *group) tend(h *host) {
-	f, name := &h.facts, h.name()
+	f, name := &h.entries, h.name()
 	if h.core == nil && (h.disk.Formation.DiskID != 0 || slices.Contains(f.members, name) ||
 		f.served && slices.Contains(directory.Learners(f.members, f.wanted), name)) {
 		g.start(h)
@@ -105,18 +105,18 @@ func (g *group) tend(h *host) {
 }
 
 // inform gives facts to a host, which tells its replica.
-func (g *group) inform(h *host, news *facts) {
-	if h.facts.merge(news) && h.core != nil {
-		h.core.SetDirectory(h.facts.told())
+func (g *group) inform(h *host, news *entries) {
+	if h.entries.merge(news) && h.core != nil {
+		h.core.SetMetadata(h.entries.told())
 		g.carryOut(h)
 	}
 }
 
-// newestFacts returns what all hosts know together.
-func (g *group) newestFacts() facts {
-	all := g.hosts[0].facts
+// newestEntries returns what all hosts know together.
+func (g *group) newestEntries() entries {
+	all := g.hosts[0].entries
 	for _, h := range g.hosts {
-		all.merge(&h.facts)
+		all.merge(&h.entries)
 	}
 	return all
 }
@@ -129,10 +129,10 @@ func (g *group) carryOutMembers(h *host, r *Ready) bool {
 		g.wipe(h)
 		return true
 	}
-	if m := r.Members; m != nil && m.Publish && h.facts.merge(&facts{served: true, epoch: m.Epoch, members: m.Names}) {
+	if m := r.Members; m != nil && m.Publish && h.entries.merge(&entries{served: true, epoch: m.Epoch, members: m.Names}) {
 		g.auditor.published(h, m)
 		g.say("%d publishes configuration %s of %v", h.id, epochName(m.Epoch), m.Names)
-		h.core.SetDirectory(h.facts.told())
+		h.core.SetMetadata(h.entries.told())
 	}
 	return false
 }

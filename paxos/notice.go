@@ -170,7 +170,7 @@ func (g *guests) lackLog(now Time) bool {
 		k := g.recent(now, name)
 		return name != g.cfg.Name && (k == nil || k.Source && k.Formation.Epoch >= g.cfg.Past.Epoch)
 	}
-	return (g.publishedAt == 0 || g.passed(now, g.publishedAt, 2)) && !slices.ContainsFunc(g.cfg.Directory.Members, mayHaveLog)
+	return (g.publishedAt == 0 || g.passed(now, g.publishedAt, 2)) && !slices.ContainsFunc(g.cfg.Metadata.Members, mayHaveLog)
 }
 
 // guestHandlers are those for messages whose sender is [Guest].
@@ -294,7 +294,7 @@ func (c *Core) stepNotice(m *Message, n *notice) {
 	}
 	answer := c.ownNotice(m.From)
 	answer.Ready = c.offer(k)
-	if c.serving() && !c.pause.active() && !slices.Contains(c.cfg.Directory.Next, m.From) {
+	if c.serving() && !c.pause.active() && !slices.Contains(c.cfg.Metadata.Next, m.From) {
 		answer.Releases = n.Withdraws
 	}
 	c.sendNotice(m.From, &answer)

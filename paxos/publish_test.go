@@ -37,12 +37,12 @@ func TestFormsAfterTheOnlyServedDiskIsLost(t *testing.T) {
 		g.startAll()
 		first := await("is Served", func(h *host) bool { return h.disk.Formation.Stage == Served })
 		for _, h := range g.hosts {
-			g.inform(h, &first.facts)
+			g.inform(h, &first.entries)
 		}
 		g.wipe(first)
 		queue = nil
 		g.start(first)
-		if leader := await("serves", func(h *host) bool { return h.core.serving() }); !leader.facts.served {
+		if leader := await("serves", func(h *host) bool { return h.core.serving() }); !leader.entries.served {
 			t.Errorf("seed %d: the leader serves, and has not published that", seed)
 		}
 		if g.auditor.err != nil {

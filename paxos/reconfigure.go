@@ -65,7 +65,7 @@ func (c *Core) unready(names []string) []string {
 // leadChange lets a leader change the members, or hand over, as the directory wants it. A sick
 // leader hands over first.
 func (c *Core) leadChange() {
-	d := c.cfg.Directory
+	d := c.cfg.Metadata
 	drained := func() bool {
 		idle := c.lead.queue.len() == 0 && c.log.delivered == c.log.last() && c.reads.idle() && len(c.out.Confirmed) == 0
 		return c.pause.drained(c.now, c.lastNormal, idle, c.RoundTrip(), &c.cfg.Timing)
@@ -153,7 +153,7 @@ func (c *Core) leadSealed(r *reconfigure) {
 		}
 		return
 	}
-	c.pollGuests(r.Names, c.cfg.Directory.Next)
+	c.pollGuests(r.Names, c.cfg.Metadata.Next)
 	for _, name := range c.conf.names {
 		if k := c.guests.recent(c.now, name); k != nil && k.Formation.DiskID == r.diskOf(name) && c.isReady(name) {
 			c.handOver(c.conf.numberOf(name))

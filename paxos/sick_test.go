@@ -14,7 +14,7 @@ func (g *group) limp() {
 }
 
 func (g *group) prefer(leader string) {
-	news := facts{plan: g.newestFacts().plan + 1, leader: leader}
+	news := entries{plan: g.newestEntries().plan + 1, leader: leader}
 	for _, h := range g.hosts {
 		g.inform(h, &news)
 	}
@@ -54,9 +54,9 @@ var sickScenarios = map[string]func(*group) string{
 	},
 	"urgency-ignored": func(g *group) string {
 		g.limp()
-		past, d := g.hosts[1].facts.told()
+		past, d := g.hosts[1].entries.told()
 		g.lose, d.Leader, d.Urgent = nil, "0", true
-		g.hosts[1].core.SetDirectory(past, d)
+		g.hosts[1].core.SetMetadata(past, d)
 		g.passAll(wire.Second / 2)
 		return g.ledBy(0, 3)
 	},

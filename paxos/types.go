@@ -154,8 +154,8 @@ type Config struct {
 	// Name is the name of this replica's node. Without it the members never change. With it, Self
 	// and Replicas are ignored: the promise has the members, or else Directory does. A replica that
 	// is not among them is a learner. Directory is a pointer so that Config is comparable.
-	Name      string
-	Directory *Directory
+	Name     string
+	Metadata *Metadata
 	// Layout is a digest of the cluster's layout, see shard.Topology; 0 is none. Replicas with
 	// different layouts form no group.
 	Layout uint64

@@ -16,7 +16,7 @@ const (
 	WaitsForLeader
 	// WaitsForLevel: the feature level of the group is too low.
 	WaitsForLevel
-	// WaitsForPlan: no single step leads to [Directory.Next].
+	// WaitsForPlan: no single step leads to [Metadata.Next].
 	WaitsForPlan
 	// WaitsForAnswer: nodes of the next members do not answer, or are members that recover.
 	WaitsForAnswer
@@ -64,7 +64,7 @@ func (c *Core) Change() Change {
 		return Change{}
 	case c.conf.learner():
 		return c.learning.describe(c.learnerReady(), c.guests.recent(c.now, c.learning.source), &c.xfer)
-	case c.conf.outdated() && (c.conf.later.lists(c.cfg.Name) || c.conf.superseded() && slices.Contains(c.cfg.Directory.Members, c.cfg.Name)):
+	case c.conf.outdated() && (c.conf.later.lists(c.cfg.Name) || c.conf.superseded() && slices.Contains(c.cfg.Metadata.Members, c.cfg.Name)):
 		return Change{Waits: WaitsForCopy, Nodes: []string{c.cfg.Name}}
 	case c.conf.outdated():
 		return Change{Waits: WaitsForRelease}

@@ -38,7 +38,7 @@ type TopologyReply struct {
 	// Founded is the number of shards at the founding, and Slots has the owners of the slots, if
 	// the map has [topology.ReshardedVersion]. A removed shard has no members.
 	Founded uint32
-	Slots   slots.Facts
+	Slots   slots.Entries
 }
 
 // NodeVersion orders the addresses that a node has had. Its fields are compared in their order.

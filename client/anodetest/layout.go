@@ -17,14 +17,14 @@ import (
 type layouts struct {
 	clients []*client.Client
 	// latest has the slots of the shards after the last rebalance.
-	latest slots.Facts
+	latest slots.Entries
 }
 
 // await waits until a client knows the latest slots, unless it is closed.
 func (l *layouts) await(ctx context.Context, t testing.TB, db *client.Client) {
 	t.Helper()
-	unknown := func(f slots.Fact) bool {
-		known := link.Client(db).Layout().Fact(f.Shard)
+	unknown := func(f slots.Entry) bool {
+		known := link.Client(db).Layout().Entry(f.Shard)
 		return known.Version < f.Version || f.Removed && !known.Removed
 	}
 	for slices.ContainsFunc(l.latest, unknown) {

@@ -100,7 +100,7 @@ func (s *server) watchKey(key string) (stop func()) {
 				cancel()
 			}
 		}
-		owned := layout.Fact(owner).Slots
+		owned := layout.Entry(owner).Slots
 		i, ws.shared = len(ws.shared), append(ws.shared, &sharedWatch{slots: owned, stop: s.signalChanges("", owned)})
 	}
 	w := ws.shared[i]

@@ -104,7 +104,7 @@ func (c *change) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := checkFree(ctx, p.NewPorts(s.Directory)); err != nil {
+	if err := checkFree(ctx, p.NewPorts(s.Metadata)); err != nil {
 		return err
 	}
 	if err := c.out.plan(p); err != nil {
@@ -121,10 +121,10 @@ func (c *change) run(ctx context.Context) error {
 		}
 	}
 	if p.New {
-		if s.Directory, err = c.publish(ctx, s.Directory, p.Plan); err != nil {
+		if s.Metadata, err = c.publish(ctx, s.Metadata, p.Plan); err != nil {
 			return err
 		}
-		if c.overtaken(ctx, s.Directory.Plan) {
+		if c.overtaken(ctx, s.Metadata.Plan) {
 			return errReplaced
 		}
 	}
@@ -140,7 +140,7 @@ func (c *change) run(ctx context.Context) error {
 		return err
 	}
 	if c.request.Action == membership.Remove {
-		if err := c.remove(ctx, s.Directory, p.Nodes); err != nil {
+		if err := c.remove(ctx, s.Metadata, p.Nodes); err != nil {
 			return err
 		}
 	}
@@ -157,7 +157,7 @@ func (c *change) propose(ctx context.Context) (membership.State, *membership.Pro
 		}
 		var p *membership.Proposal
 		if err == nil {
-			c.request.Nodes = nodeNames(c.request.Nodes, s.Directory)
+			c.request.Nodes = nodeNames(c.request.Nodes, s.Metadata)
 			p, err = membership.Propose(s, c.request)
 		}
 		switch {
@@ -171,7 +171,7 @@ func (c *change) propose(ctx context.Context) (membership.State, *membership.Pro
 }
 
 // nodeNames splits the arguments that are lists of names. A stored name can look like a list.
-func nodeNames(args []string, d *directory.Directory) (names []string) {
+func nodeNames(args []string, d *directory.Metadata) (names []string) {
 	for _, arg := range args {
 		if _, stored := d.Node(arg); stored {
 			names = append(names, arg)
@@ -217,7 +217,7 @@ func confirm(ctx context.Context) error {
 }
 
 // publish gives the nodes a directory with a plan that replaces its own.
-func (c *change) publish(ctx context.Context, read *directory.Directory, plan directory.Plan) (*directory.Directory, error) {
+func (c *change) publish(ctx context.Context, read *directory.Metadata, plan directory.Plan) (*directory.Metadata, error) {
 	s, err := c.cluster.remote.ReplacePlan(ctx, c.cluster.timeout, read, plan)
 	switch {
 	case errors.Is(err, remote.ErrUnconfirmed):
@@ -238,7 +238,7 @@ func (c *change) overtaken(ctx context.Context, own directory.Plan) bool {
 		return false
 	}
 	s, err := c.cluster.look(ctx)
-	return err == nil && s.Directory.Plan.Counter == own.Counter && s.Directory.Plan.ID != own.ID
+	return err == nil && s.Metadata.Plan.Counter == own.Counter && s.Metadata.Plan.ID != own.ID
 }
 
 var errReplaced = errors.New("another command has replaced the plan\nHint: 'anode status' shows that one; repeat this command if you still want its change")
@@ -257,10 +257,10 @@ func (c *change) follow(ctx context.Context, p *membership.Proposal) (membership
 			return s, errors.New("interrupted; the nodes go on with the plan\nHint: repeat the command to wait for it, or end it with 'anode rebalance --cancel'")
 		case err != nil: // the nodes may be restarting
 			c.out.trouble(err)
-		case p.Replaced(s.Directory):
+		case p.Replaced(s.Metadata):
 			return s, errReplaced
-		case p.Unreachable(s.Directory) != nil:
-			return s, p.Unreachable(s.Directory)
+		case p.Unreachable(s.Metadata) != nil:
+			return s, p.Unreachable(s.Metadata)
 		default:
 			progress := meter.Measure(now, s)
 			if err := c.out.progress(now, &progress); err != nil {
@@ -284,7 +284,7 @@ func (c *change) follow(ctx context.Context, p *membership.Proposal) (membership
 
 // remove takes drained nodes out of the cluster. The plan forgets them, so that a new node with
 // such a name is not drained.
-func (c *change) remove(ctx context.Context, read *directory.Directory, names []string) error {
+func (c *change) remove(ctx context.Context, read *directory.Metadata, names []string) error {
 	next, plan := read.Clone(), read.Plan
 	for _, name := range names {
 		n, _ := next.Node(name)

@@ -25,7 +25,7 @@ type clusterLink struct {
 	timeout time.Duration
 	// known has all facts that were read or published. A later answer may come from a node that
 	// lags.
-	known *directory.Directory
+	known *directory.Metadata
 }
 
 func openLink(ctx context.Context, cmd *cobra.Command) (*clusterLink, error) {
@@ -63,11 +63,11 @@ func (l *clusterLink) look(ctx context.Context) (membership.State, error) {
 	case reports.Topology.Cluster != d.Cluster || !d.SlotsPlanned && len(reports.Topology.Groups) != len(d.Shards):
 		return membership.State{}, errors.New("the servers belong to different clusters: check --servers")
 	}
-	return membership.State{Directory: d, Cluster: overview.New(&reports)}, nil
+	return membership.State{Metadata: d, Cluster: overview.New(&reports)}, nil
 }
 
 // read asks the nodes, and returns all facts that are known then.
-func (l *clusterLink) read(ctx context.Context) (*directory.Directory, error) {
+func (l *clusterLink) read(ctx context.Context) (*directory.Metadata, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
 	s, err := l.remote.Read(ctx)
@@ -78,12 +78,12 @@ func (l *clusterLink) read(ctx context.Context) (*directory.Directory, error) {
 }
 
 // learn adds the answers of the nodes to the known facts, and returns these.
-func (l *clusterLink) learn(s *remote.State) *directory.Directory {
+func (l *clusterLink) learn(s *remote.State) *directory.Metadata {
 	if l.known != nil {
-		s.Directory.Merge(l.known)
+		s.Metadata.Merge(l.known)
 	}
-	l.known = &s.Directory
-	for _, n := range s.Directory.Nodes { // the servers of the command line may be switched off
+	l.known = &s.Metadata
+	for _, n := range s.Metadata.Nodes { // the servers of the command line may be switched off
 		if addr := n.Addr().String(); s.Nodes[n.Name] == remote.Answers && n.IP.IsValid() && !slices.Contains(l.remote.Servers, addr) {
 			l.remote.Servers = append(l.remote.Servers, addr)
 		}

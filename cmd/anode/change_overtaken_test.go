@@ -58,7 +58,7 @@ func contestedLink(ctx context.Context, t *testing.T, rival directory.Plan) *clu
 		t.Fatal(err)
 	}
 	publish := func(p directory.Plan) {
-		d := first.Directory.Clone()
+		d := first.Metadata.Clone()
 		d.AddPlan(p)
 		if _, err := other.Publish(ctx, &d); err != nil {
 			t.Error(err)

@@ -127,9 +127,9 @@ const (
 	// KindSetUser is the command that stores user records. KindUsers reads them, and is no command.
 	KindSetUser Kind = 79
 	KindUsers   Kind = 80
-	// KindDirectory is an admin's [KindFounding]. The reply has the founding number in Header.View,
+	// KindMetadata is an admin's [KindFounding]. The reply has the founding number in Header.View,
 	// and no body if the user lacks the right.
-	KindDirectory Kind = 81
+	KindMetadata Kind = 81
 	// KindConfirm asks a follower which view it follows. The body is a [Confirmation].
 	KindConfirm Kind = 82
 	// KindCachedRead is a KindRead with a head by which the leader's kernel can answer it. A client
@@ -168,8 +168,8 @@ const (
 	// anybody can forge it.
 	KindUnreadable Kind = 110
 
-	KindDirectoryReply Kind = 111
-	KindConfirmed      Kind = 112
+	KindMetadataReply Kind = 111
+	KindConfirmed     Kind = 112
 	// KindCachedReply is the kernel's answer to a KindCachedRead.
 	KindCachedReply Kind = 113
 	KindGateReply   Kind = 114
@@ -215,7 +215,7 @@ var kindNames = [256]string{
 	KindLoad: "Load", KindLoadReply: "LoadReply", KindSurvey: "Survey", KindSurveyReply: "SurveyReply",
 	KindMove: "Move", KindPurge: "Purge", KindOwn: "Own", KindAddShard: "AddShard",
 	KindFounding: "Founding", KindFoundingReply: "FoundingReply",
-	KindRecords: "Records", KindRecordsReply: "RecordsReply", KindDirectory: "Directory", KindDirectoryReply: "DirectoryReply",
+	KindRecords: "Records", KindRecordsReply: "RecordsReply", KindMetadata: "Directory", KindMetadataReply: "DirectoryReply",
 	KindSettle: "Settle", KindForget: "Forget", KindExpire: "Expire", KindSweep: "Sweep",
 	KindCollect: "Collect", KindAdvance: "Advance", KindLevel: "Level", KindScan: "Scan", KindScanReply: "ScanReply",
 	KindTopology: "Topology", KindRead: "Read", KindValidate: "Validate", KindOpenSession: "OpenSession",

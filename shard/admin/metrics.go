@@ -90,7 +90,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		collect(out, learnerFields, l, strconv.FormatUint(uint64(l.Shard), 10))
 	}
 	for _, b := range s.Backups {
-		collect(out, backupFields, b, b.Directory, b.Mode)
+		collect(out, backupFields, b, b.Metadata, b.Mode)
 	}
 	for _, id := range s.RemovedShards {
 		out <- prometheus.MustNewConstMetric(removedDesc, prometheus.GaugeValue, 1, strconv.FormatUint(uint64(id), 10))

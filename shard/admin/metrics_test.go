@@ -29,7 +29,7 @@ func (busy) Describe(context.Context) NodeStatus {
 	return NodeStatus{
 		Replicas: []ReplicaStatus{s, {Shard: 1, Error: "no answer"}}, Problems: []Problem{{Cause: CauseDisk, Severity: Failure}, {Cause: CauseSick, Severity: Warning, Member: "n2"}},
 		Discovery: DiscoveryStatus{Rejected: some}, Offload: offload.State{Elsewhere: some}, Learners: []LearnerStatus{{Shard: 2}},
-		Backups: []BackupStatus{{Directory: "/a", Mode: "follow"}, {Directory: "/b", Mode: "follow"}}, RemovedShards: []topology.ID{3},
+		Backups: []BackupStatus{{Metadata: "/a", Mode: "follow"}, {Metadata: "/b", Mode: "follow"}}, RemovedShards: []topology.ID{3},
 	}
 }
 

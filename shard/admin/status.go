@@ -193,7 +193,7 @@ func (e *Endpoint) status(r *http.Request) (int, any) { return http.StatusOK, e.
 
 // BackupStatus describes the backups of a node into one directory.
 type BackupStatus struct {
-	Directory string `json:"directory"`
+	Metadata string `json:"directory"`
 	// Mode is follow or once.
 	Mode string `json:"mode"`
 	// Age is that of the last time that the directory can restore, in seconds.

@@ -11,8 +11,8 @@ import (
 
 // disk is the memory that replaces the small files of one node.
 type disk struct {
-	promises  sync.Map // a *replica.MemoryDisk by shard
-	directory []byte
+	promises sync.Map // a *replica.MemoryDisk by shard
+	metadata []byte
 }
 
 // founderDisk returns the disk of a node with which the cluster is founded.

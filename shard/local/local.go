@@ -174,7 +174,7 @@ func (c *Cluster) start(ctx context.Context) (err error) {
 
 // StartNode starts a node that was killed.
 func (c *Cluster) StartNode(ctx context.Context, i int) error {
-	cfg := server.Config{Topology: c.Topology, Name: c.Topology.Nodes[i].Name, Disks: c.disks[i].promise, DirectoryFile: &c.disks[i].directory, Offload: c.cfg.Offload,
+	cfg := server.Config{Topology: c.Topology, Name: c.Topology.Nodes[i].Name, Disks: c.disks[i].promise, MetadataFile: &c.disks[i].metadata, Offload: c.cfg.Offload,
 		Durability: c.cfg.Durability, EarlyCommits: c.cfg.EarlyCommits, Encryption: c.cfg.Encryption, FeatureLevel: c.cfg.FeatureLevel,
 		Keys: c.keys(), Loses: c.cfg.Loses, Cuts: c.cfg.Cuts, MemoryLimit: server.ProcessMemory() / int64(len(c.Topology.Nodes))}
 	if cfg.Topology.Nodes = c.Topology.Nodes[:c.cfg.Nodes]; i >= c.cfg.Nodes {

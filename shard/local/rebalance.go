@@ -43,7 +43,7 @@ func (c *Cluster) Rebalance(ctx context.Context, shards int) error {
 			w.Down = append(w.Down, n.Name)
 		}
 	}
-	d, err := await(ctx, nodes, &directory.Directory{}, func(d *directory.Directory) bool {
+	d, err := await(ctx, nodes, &directory.Metadata{}, func(d *directory.Metadata) bool {
 		return len(d.Nodes) >= len(c.nodes) && !slices.ContainsFunc(d.Nodes, func(n directory.Node) bool { return n.Disk == 0 && !slices.Contains(w.Down, n.Name) })
 	})
 	if err != nil {
@@ -63,14 +63,14 @@ func (c *Cluster) Rebalance(ctx context.Context, shards int) error {
 	if err != nil {
 		return fmt.Errorf("rebalance: %w", cmp.Or(ctx.Err(), err))
 	}
-	_, err = await(ctx, nodes, &stored.Directory, func(d *directory.Directory) bool { return !d.Resharding() && !d.Changing() })
+	_, err = await(ctx, nodes, &stored.Metadata, func(d *directory.Metadata) bool { return !d.Resharding() && !d.Changing() })
 	return err
 }
 
 // Slots returns the slots of the shards that have taken part in a move, when none is under way.
-func (c *Cluster) Slots(ctx context.Context) (slots.Facts, error) {
+func (c *Cluster) Slots(ctx context.Context) (slots.Entries, error) {
 	nodes := remote.Cluster{Servers: c.Servers(), Keys: c.keys()}
-	d, err := await(ctx, nodes, &directory.Directory{}, func(d *directory.Directory) bool { return !d.Resharding() })
+	d, err := await(ctx, nodes, &directory.Metadata{}, func(d *directory.Metadata) bool { return !d.Resharding() })
 	if err != nil {
 		return nil, err
 	}
@@ -78,12 +78,12 @@ func (c *Cluster) Slots(ctx context.Context) (slots.Facts, error) {
 }
 
 // await gives the nodes some facts, and returns their directory when it meets a condition.
-func await(ctx context.Context, nodes remote.Cluster, facts *directory.Directory, met func(*directory.Directory) bool) (*directory.Directory, error) {
+func await(ctx context.Context, nodes remote.Cluster, entries *directory.Metadata, met func(*directory.Metadata) bool) (*directory.Metadata, error) {
 	for {
-		state, err := nodes.Publish(ctx, facts)
+		state, err := nodes.Publish(ctx, entries)
 		switch {
-		case err == nil && met(&state.Directory):
-			return &state.Directory, nil
+		case err == nil && met(&state.Metadata):
+			return &state.Metadata, nil
 		case !wait.Sleep(ctx, lookEvery):
 			return nil, fmt.Errorf("rebalance: %w", ctx.Err())
 		case err != nil:

@@ -47,7 +47,7 @@ type cluster struct {
 	rand       *rand.Rand
 	nodes      []*node
 	past       paxos.Past
-	directory  paxos.Directory
+	metadata   paxos.Metadata
 	client     client
 	// beforeChange is how many keys the client had written when the log ended with a change.
 	beforeChange uint64
@@ -83,7 +83,7 @@ func list(letters string) []string { return strings.Split(letters, "") }
 // short, so that a new node needs a snapshot.
 func newCluster(tb testing.TB, d durability, members string, options ...func(*cluster)) *cluster {
 	c := &cluster{tb: tb, durability: d, timing: paxos.DefaultTiming(), now: 1, rand: rand.New(rand.NewSource(1))}
-	c.directory.Members = list(members)
+	c.metadata.Members = list(members)
 	for _, name := range list("abcdefg") {
 		c.nodes = append(c.nodes, &node{c: c, name: name})
 	}
@@ -99,8 +99,8 @@ func (c *cluster) node(name string) *node { return c.nodes[name[0]-'a'] }
 
 // plan sets the next members, or cancels the plan.
 func (c *cluster) plan(next string) {
-	if c.directory.Next = nil; next != "" {
-		c.directory.Next = list(next)
+	if c.metadata.Next = nil; next != "" {
+		c.metadata.Next = list(next)
 	}
 }
 
@@ -132,7 +132,7 @@ func (c *cluster) writes(n uint64) {
 func (c *cluster) settles(members string) {
 	c.tb.Helper()
 	c.await("the members are "+members, func() bool {
-		return slices.Equal(c.directory.Members, list(members)) && !slices.ContainsFunc(c.nodes, func(n *node) bool {
+		return slices.Equal(c.metadata.Members, list(members)) && !slices.ContainsFunc(c.nodes, func(n *node) bool {
 			member := strings.Contains(members, n.name)
 			return !n.down && (member != (n.engine != nil) || member && (n.state().Status != paxos.Normal || n.state().Epoch != c.past.Epoch))
 		})
@@ -160,7 +160,7 @@ func (c *cluster) leader() *node {
 }
 
 func (c *cluster) String() string {
-	s := fmt.Sprintf("directory: epoch %#x, %v\n", c.past.Epoch, c.directory)
+	s := fmt.Sprintf("directory: epoch %#x, %v\n", c.past.Epoch, c.metadata)
 	for _, n := range c.nodes {
 		if n.engine != nil {
 			s += fmt.Sprintf("%s: epoch %#x of %v, %v, lost %v, %+v\n", n.name, n.state().Epoch, n.names, n.engine, n.state().Lost, n.engine.Change())
@@ -182,7 +182,7 @@ func (c *cluster) step() {
 	}
 	c.client.step(c)
 	for i, n := range c.nodes {
-		wanted := slices.Contains(c.directory.Members, n.name) || slices.Contains(c.directory.Next, n.name)
+		wanted := slices.Contains(c.metadata.Members, n.name) || slices.Contains(c.metadata.Next, n.name)
 		if n.engine == nil && !n.down && (wanted || n.promise != nil) {
 			n.boot()
 		}
@@ -208,7 +208,7 @@ func (n *node) start(saved *paxos.SavedState, state *multipaxos.Saved) {
 	c, limits := n.c, paxos.DefaultLimits()
 	limits.KeepEntries = 64
 	cfg := paxos.Config{
-		Cluster: theCluster, Group: theShard, Name: n.name, Past: c.past, Directory: new(c.directory), Timing: c.timing, Limits: limits,
+		Cluster: theCluster, Group: theShard, Name: n.name, Past: c.past, Metadata: new(c.metadata), Timing: c.timing, Limits: limits,
 		Journal: c.durability != inMemory, AwaitSync: c.durability == synced, Saved: saved,
 		Levels: paxos.Levels{Known: feature.Newest, Allowed: feature.Newest}, Rand: rand.New(rand.NewSource(c.rand.Int63())),
 	}
@@ -222,7 +222,7 @@ func (n *node) start(saved *paxos.SavedState, state *multipaxos.Saved) {
 	n.engine = multipaxos.Resume(core, state, leader.Config{})
 	if c.free > 0 {
 		n.engine.SetJournal(func() bool { return !n.journal.replaced })
-		n.engine.SetMemory(func(taken int64) int64 { return taken + c.free }, c.directory.Members)
+		n.engine.SetMemory(func(taken int64) int64 { return taken + c.free }, c.metadata.Members)
 	}
 }
 
@@ -250,7 +250,7 @@ func up(n *node) { n.down = false }
 
 func (n *node) turn(in []letter) {
 	c, t := n.c, n.c.instant()
-	n.engine.SetDirectory(c.past, c.directory)
+	n.engine.SetMetadata(c.past, c.metadata)
 	if !n.diskHangs {
 		n.journal.write(c.tb, c.now, n.engine, c.durability == synced)
 	}
@@ -307,7 +307,7 @@ func (n *node) carryOut(r replica.Ready) bool {
 	case r.Members != nil:
 		n.names = r.Members.Names
 		if m := r.Members; m.Publish && (m.Epoch > c.past.Epoch || !c.past.Served) {
-			c.past, c.directory.Members = paxos.Past{Served: true, Epoch: m.Epoch}, m.Names
+			c.past, c.metadata.Members = paxos.Past{Served: true, Epoch: m.Epoch}, m.Names
 		}
 	}
 	for _, e := range r.Send {
@@ -372,14 +372,14 @@ func (w *client) step(c *cluster) {
 	}
 	if w.inbox = nil; !send && c.now.Sub(w.sentAt) > clientTimeout {
 		w.timeouts++
-		members := c.directory.Members
+		members := c.metadata.Members
 		w.to, send = members[(slices.Index(members, w.to)+1)%len(members)], true
 	}
 	if !send {
 		return
 	}
 	if w.to == "" {
-		w.to = c.directory.Members[0]
+		w.to = c.metadata.Members[0]
 	}
 	f := wire.Frame{Header: wire.Header{Kind: wire.KindSubmit, Sender: wire.ClientSender}}
 	if seq := w.written + 1; w.session == 0 {

@@ -9,8 +9,8 @@ import (
 	"github.com/anodekv/anode/txn/tapir"
 )
 
-// SetDirectory passes on what the node knows about the shard, see [paxos.Core.SetDirectory].
-func (e *Engine) SetDirectory(p paxos.Past, d paxos.Directory) { e.core.SetDirectory(p, d) }
+// SetMetadata passes on what the node knows about the shard, see [paxos.Core.SetMetadata].
+func (e *Engine) SetMetadata(p paxos.Past, d paxos.Metadata) { e.core.SetMetadata(p, d) }
 
 // Membership returns the configuration to which the replica belongs.
 func (e *Engine) Membership() paxos.Membership { return e.core.Membership() }

@@ -21,7 +21,7 @@ func proposalLetter() letter {
 func TestProposalHeldInAPauseIsRefused(t *testing.T) {
 	c := newCluster(t, async, "abc")
 	a := c.node("a")
-	c.directory.Leader = "b"
+	c.metadata.Leader = "b"
 	c.await("a pauses", func() bool { return a.state().Role.Pausing })
 	a.inbox = append(a.inbox, proposalLetter())
 	var refusal txn.Refusal

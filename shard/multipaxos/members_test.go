@@ -40,7 +40,7 @@ func TestMembersChange(t *testing.T) {
 func TestLeaderHandsOverWithoutWaitingForLeases(t *testing.T) {
 	c := newCluster(t, async, "abcde", func(c *cluster) { c.timing.Lease = 80 * wire.Millisecond })
 	for _, name := range list("dba") {
-		c.directory.Leader = name
+		c.metadata.Leader = name
 		c.await(name+" leads", func() bool { return c.leader() == c.node(name) })
 		c.writes(5)
 	}

@@ -22,7 +22,7 @@ func (d *discovery) answerClient(from wire.Addr, f *wire.Frame, now int64) (repl
 	if proved && f.Ticket.Clear() && d.mode != wire.EncryptionOff {
 		d.node.status.clearClients.saw(from)
 	}
-	unserved := f.Ticket.Clear() && (d.mode == wire.EncryptionRequired || f.Kind == wire.KindDirectory)
+	unserved := f.Ticket.Clear() && (d.mode == wire.EncryptionRequired || f.Kind == wire.KindMetadata)
 	switch {
 	case !proved:
 		d.counters.Challenged++
@@ -64,27 +64,27 @@ func refuseOldClient(question *wire.Frame) wire.Frame {
 // answerAdmin takes the facts of a command about nodes, and returns the directory. While encryption
 // is off, that needs the replica key: holders of the client key gain nothing by an upgrade.
 func (d *discovery) answerAdmin(from wire.Addr, question *wire.Frame, user *rights.Record) wire.Frame {
-	reply := wire.Frame{Header: wire.Header{Kind: wire.KindDirectoryReply, Op: question.Op}}
+	reply := wire.Frame{Header: wire.Header{Kind: wire.KindMetadataReply, Op: question.Op}}
 	if !user.IsAdmin() || d.mode == wire.EncryptionOff {
 		d.node.audit.Denied(audit.Who{User: user.Name, ID: user.ID, Addr: from}, "directory", nil)
 		return reply
 	}
 	var answer *directory.News
 	var news bool
-	d.facts.use(func(c *gossip.Core) {
-		answer, news = c.Command(d.facts.now(), new(directory.ReadNews(question.Body)))
+	d.entries.use(func(c *gossip.Core) {
+		answer, news = c.Command(d.entries.now(), new(directory.ReadNews(question.Body)))
 	})
 	if news {
 		d.auditCommand("user", audit.Text(user.Name), "id", user.ID.String(), "from", from.String())
 	}
-	reply.View, reply.Body = wire.View(d.facts.standing().Number), wire.AppendValue(nil, answer)
+	reply.View, reply.Body = wire.View(d.entries.standing().Number), wire.AppendValue(nil, answer)
 	return reply
 }
 
 // auditCommand logs who has changed the directory, and the result.
 func (d *discovery) auditCommand(who ...any) {
-	file, _ := d.facts.file()
-	known := &file.Directory
+	file, _ := d.entries.file()
+	known := &file.Metadata
 	var removed []string
 	for i := range known.Nodes {
 		if known.Nodes[i].Removed {

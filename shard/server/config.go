@@ -58,9 +58,9 @@ type Config struct {
 	// once for each shard. The replica number is topology.MaxReplicas if the node is no member
 	// then.
 	Disks func(topology.ReplicaRef) replica.Disk
-	// DirectoryFile, if set with Disks, replaces the file with the layout of the cluster. It begins
+	// MetadataFile, if set with Disks, replaces the file with the layout of the cluster. It begins
 	// empty. Without it a node that restarts must hear of all changes from the other nodes.
-	DirectoryFile *[]byte
+	MetadataFile *[]byte
 	// Clock, if set, replaces the clocks of this machine.
 	Clock replica.Clock
 	// Loses and Cuts, if set, are passed to [replica.Config]. Several goroutines call them.

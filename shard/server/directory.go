@@ -22,9 +22,9 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// facts is the node's copy of the directory. It gives the [gossip.Core] a lock, a clock, its file
+// entries is the node's copy of the directory. It gives the [gossip.Core] a lock, a clock, its file
 // and the name service, and [discovery] gives it a socket. Any goroutine may use it.
-type facts struct {
+type entries struct {
 	cfg       *Config
 	data      *dataDir // nil if the file is stored elsewhere
 	problems  *health.Reported
@@ -59,7 +59,7 @@ type fileVersion struct {
 	name   string
 }
 
-func (f *facts) init(cfg *Config, data *dataDir, problems *health.Reported) {
+func (f *entries) init(cfg *Config, data *dataDir, problems *health.Reported) {
 	f.cfg, f.data, f.problems, f.startedAt, f.wake = cfg, data, problems, time.Now(), func() {}
 	f.names = names{resolver: cfg.resolver(), found: map[string]hosts.Result{}}
 	f.changed, f.renewed = make(chan struct{}, 1), make(chan struct{}, 1)
@@ -68,37 +68,37 @@ func (f *facts) init(cfg *Config, data *dataDir, problems *health.Reported) {
 }
 
 // now returns the time of the core.
-func (f *facts) now() wire.Time { return wire.Time(time.Since(f.startedAt)) }
+func (f *entries) now() wire.Time { return wire.Time(time.Since(f.startedAt)) }
 
 // use lends the core to a function.
-func (f *facts) use(fn func(*gossip.Core)) {
+func (f *entries) use(fn func(*gossip.Core)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	fn(f.core)
 }
 
 // query is [facts.use] for a function with a result.
-func query[T any](f *facts, fn func(*gossip.Core) T) (result T) {
+func query[T any](f *entries, fn func(*gossip.Core) T) (result T) {
 	f.use(func(c *gossip.Core) { result = fn(c) })
 	return result
 }
 
-func (f *facts) peers() []gossip.Peer      { return query(f, (*gossip.Core).Peers) }
-func (f *facts) silent() []string          { return query(f, (*gossip.Core).Silent) }
-func (f *facts) standing() gossip.Standing { return query(f, (*gossip.Core).Standing) }
+func (f *entries) peers() []gossip.Peer      { return query(f, (*gossip.Core).Peers) }
+func (f *entries) silent() []string          { return query(f, (*gossip.Core).Silent) }
+func (f *entries) standing() gossip.Standing { return query(f, (*gossip.Core).Standing) }
 
-func (f *facts) file() (file directory.File, digest uint64) {
+func (f *entries) file() (file directory.File, digest uint64) {
 	f.use(func(c *gossip.Core) { file, digest = c.File() })
 	return file, digest
 }
 
 // news returns what the replica of a shard has to know.
-func (f *facts) news(v *gossip.View, id topology.ID) hosting.News {
+func (f *entries) news(v *gossip.View, id topology.ID) hosting.News {
 	return query(f, func(c *gossip.Core) hosting.News { return hosting.NewsOf(c, v, wire.ShardID(id)) })
 }
 
 // publish is [gossip.Core.Update]. It does not block.
-func (f *facts) publish(add func(*directory.Directory) (news bool)) {
+func (f *entries) publish(add func(*directory.Metadata) (news bool)) {
 	f.use(func(c *gossip.Core) {
 		if c.Update(add) {
 			f.wake()
@@ -108,7 +108,7 @@ func (f *facts) publish(add func(*directory.Directory) (news bool)) {
 
 // awaitOthers waits until the nodes that answer have the same facts as this one, and these are in
 // its view. It gives up after two rounds of questions.
-func (f *facts) awaitOthers(ctx context.Context) {
+func (f *entries) awaitOthers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*comparedEvery)
 	defer cancel()
 	for ctx.Err() == nil && !query(f, (*gossip.Core).Agrees) {
@@ -118,7 +118,7 @@ func (f *facts) awaitOthers(ctx context.Context) {
 
 // load returns the stored directory, or an empty one with a new ID. The promises and the
 // other nodes make up for a file that cannot be read.
-func (f *facts) load() (file directory.File, found bool) {
+func (f *entries) load() (file directory.File, found bool) {
 	if f.data != nil {
 		b, err := input.ReadFile(filepath.Join(f.data.path, directory.FileName), directory.MaxFileBytes)
 		if err == nil {
@@ -129,8 +129,8 @@ func (f *facts) load() (file directory.File, found bool) {
 		if !errors.Is(err, fs.ErrNotExist) {
 			f.cfg.Log.Warn("the node cannot read its file "+directory.FileName+", and asks the other nodes for its content", "data_dir", f.cfg.dataPath(), "error", err)
 		}
-	} else if f.cfg.DirectoryFile != nil {
-		if file, err := directory.Decode(*f.cfg.DirectoryFile); err == nil {
+	} else if f.cfg.MetadataFile != nil {
+		if file, err := directory.Decode(*f.cfg.MetadataFile); err == nil {
 			return file, true
 		}
 	}
@@ -140,7 +140,7 @@ func (f *facts) load() (file directory.File, found bool) {
 // save syncs the directory if it has changed, or if its file is gone, and renews the view.
 // The node goes on if that fails, because its replicas can work on a full disk. They keep the
 // earlier facts then: after a restart the node must not turn back to a node that it has given up.
-func (f *facts) save() {
+func (f *entries) save() {
 	f.saving.Lock()
 	defer f.saving.Unlock()
 	file, digest := f.file()
@@ -155,15 +155,15 @@ func (f *facts) save() {
 		if f.saved, f.failed = version, err != nil; f.failed {
 			f.saved = fileVersion{}
 		}
-	} else if f.cfg.DirectoryFile != nil && version != f.saved {
-		*f.cfg.DirectoryFile, f.saved = file.Encode(), version
+	} else if f.cfg.MetadataFile != nil && version != f.saved {
+		*f.cfg.MetadataFile, f.saved = file.Encode(), version
 	}
 	last := f.view()
-	if f.failed && last.Directory.Founding != 0 {
-		file.Directory, digest = last.Directory, last.Digest
+	if f.failed && last.Metadata.Founding != 0 {
+		file.Metadata, digest = last.Metadata, last.Digest
 	}
 	f.use(func(c *gossip.Core) {
-		if v := c.Stored(file.Directory, digest); v != last {
+		if v := c.Stored(file.Metadata, digest); v != last {
 			f.latest.Store(v)
 			wait.Wake(f.renewed)
 			f.wake()
@@ -177,7 +177,7 @@ func (f *facts) save() {
 //
 // An added shard gets no keys before a replica has published it. Until then the promise may be the
 // only one that says so, and the shard must be able to form again without it.
-func addServed(d *directory.Directory, p *paxos.Promise) bool {
+func addServed(d *directory.Metadata, p *paxos.Promise) bool {
 	if d.Complete() && d.Unused(p.Group) && p.Formation.LossEpoch == 0 {
 		return false
 	}
@@ -185,7 +185,7 @@ func addServed(d *directory.Directory, p *paxos.Promise) bool {
 }
 
 // keep passes news on to the file, until the node stops.
-func (f *facts) keep(run context.Context) {
+func (f *entries) keep(run context.Context) {
 	defer f.save()
 	tick := time.Tick(comparedEvery)
 	for {

@@ -42,7 +42,7 @@ type discovery struct {
 	// itself.
 	proofs      wire.AddressProofs
 	statusLimit statusLimit
-	facts       *facts
+	entries     *entries
 	records     recordsReader
 	reply       topologyReply
 
@@ -57,14 +57,14 @@ type discovery struct {
 
 // openDiscovery opens the base port.
 func (n *Node) openDiscovery(run context.Context) error {
-	addr, stored := n.facts.ownAddr(), &n.view().Directory
+	addr, stored := n.entries.ownAddr(), &n.view().Metadata
 	if err := n.cfg.checkReach(addr.Addr()); err != nil {
 		return err
 	}
 	n.cfg.sizes(addr)
 	d := &discovery{
 		keys: n.cfg.Keys, out: transport.NewOutbox(n.cfg.DatagramBytes), proofs: wire.NewAddressProofs(n.proofKey), cluster: wire.ClusterID(stored.Cluster),
-		facts: &n.facts, rejected: map[wire.Addr]health.Rejected{},
+		entries: &n.entries, rejected: map[wire.Addr]health.Rejected{},
 	}
 	d.node, d.mode, d.cipher, d.logins = n, n.cfg.Encryption, seal.NewCipher(n.secrets, nil), newLoginService(n)
 	d.out.SetCipher(d.cipher)
@@ -83,14 +83,14 @@ func (n *Node) openDiscovery(run context.Context) error {
 		return psk, false
 	})
 	d.conn = d.gateway.Attach(d.conn)
-	d.facts.use(func(c *gossip.Core) {
-		d.facts.wake = d.conn.Wake
-		c.Start(d.facts.now())
+	d.entries.use(func(c *gossip.Core) {
+		d.entries.wake = d.conn.Wake
+		c.Start(d.entries.now())
 	})
 	n.discovery.Store(d)
 	n.cfg.Log.Info("the node listens", "address", addr.String())
 	d.gossip()
-	n.goWithDisk(run, d.facts.keep)
+	n.goWithDisk(run, d.entries.keep)
 	n.wg.Go(func() { d.logins.run(run, d.conn.Wake) })
 	n.wg.Go(func() {
 		if err := d.serve(run); err != nil {
@@ -128,7 +128,7 @@ func (d *discovery) serve(run context.Context) error {
 
 // gossip carries out what the core has ready, and returns the time until its next tick.
 func (d *discovery) gossip() (pause time.Duration) {
-	f := d.facts
+	f := d.entries
 	ready := query(f, func(c *gossip.Core) gossip.Ready {
 		pause = time.Duration(c.Tick(f.now()))
 		return c.Ready()
@@ -180,7 +180,7 @@ func (d *discovery) answer(in *transport.Datagram) {
 	var why replica.Rejection
 	good, bad := transport.EachWith(in.Data, d.keys, d.cipher, func(f wire.Frame) {
 		switch {
-		case f.Kind == wire.KindTopology, f.Kind == wire.KindStatus, f.Kind == wire.KindDirectory:
+		case f.Kind == wire.KindTopology, f.Kind == wire.KindStatus, f.Kind == wire.KindMetadata:
 			// Only the last one counts: a client that asks for the layout before the status wants
 			// to know whether this node can answer.
 			reply = d.answerClient(in.Addr, &f, now)
@@ -188,7 +188,7 @@ func (d *discovery) answer(in *transport.Datagram) {
 			d.exchangeRecords(in.Addr, &f)
 		case (f.Kind == wire.KindFounding || f.Kind == wire.KindFoundingReply) && f.Cluster == d.cluster:
 			m := gossip.Message{Addr: in.Addr, Header: f.Header, News: new(directory.ReadNews(f.Body)), Bytes: len(f.Body)}
-			d.facts.use(func(c *gossip.Core) { c.Step(d.facts.now(), now, &m) })
+			d.entries.use(func(c *gossip.Core) { c.Step(d.entries.now(), now, &m) })
 		default:
 			d.counters.WrongPort++
 			if f.Cluster != d.cluster {
@@ -209,7 +209,7 @@ func (d *discovery) answer(in *transport.Datagram) {
 	}
 	if why == 0 {
 		delete(d.rejected, in.Addr)
-	} else if slices.ContainsFunc(d.facts.peers(), func(p gossip.Peer) bool { return p.At() == in.Addr }) {
+	} else if slices.ContainsFunc(d.entries.peers(), func(p gossip.Peer) bool { return p.At() == in.Addr }) {
 		rejected := d.rejected[in.Addr]
 		rejected.Add(time.Now(), why)
 		d.rejected[in.Addr] = rejected
@@ -231,11 +231,11 @@ func (d *discovery) describeStranger() health.Stranger {
 func (d *discovery) describePeers() (all []health.Peer) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, p := range d.facts.peers() {
+	for _, p := range d.entries.peers() {
 		if !p.Caller {
 			all = append(all, health.Peer{
-				Name: p.Name, Heard: d.facts.startedAt.Add(time.Duration(p.Heard)), Rejected: d.rejected[p.At()],
-				Foreign: p.Foreign, WasForeign: d.facts.now().Sub(p.ForeignAt) < wire.Duration(health.RejectionTime)+gossip.AnswerValidity,
+				Name: p.Name, Heard: d.entries.startedAt.Add(time.Duration(p.Heard)), Rejected: d.rejected[p.At()],
+				Foreign: p.Foreign, WasForeign: d.entries.now().Sub(p.ForeignAt) < wire.Duration(health.RejectionTime)+gossip.AnswerValidity,
 			})
 		}
 	}
@@ -247,14 +247,14 @@ type topologyReply struct {
 	body   []byte
 	digest uint64
 	// view and facts, a digest, are what it was made from.
-	view  *gossip.View
-	facts uint64
+	view    *gossip.View
+	entries uint64
 }
 
 // renew brings the reply up to date.
-func (r *topologyReply) renew(v *gossip.View, f *facts) {
-	if known, digest := f.file(); r.view != v || r.facts != digest {
-		body := txn.TopologyReplyBody.Append(nil, new(v.TopologyReply(known.Directory.Slots)))
+func (r *topologyReply) renew(v *gossip.View, f *entries) {
+	if known, digest := f.file(); r.view != v || r.entries != digest {
+		body := txn.TopologyReplyBody.Append(nil, new(v.TopologyReply(known.Metadata.Slots)))
 		*r = topologyReply{body, txn.TopologyDigest(body), v, digest}
 	}
 }
@@ -263,12 +263,12 @@ func (r *topologyReply) renew(v *gossip.View, f *facts) {
 // A node that differs from the majority, or cannot tell yet, keeps its number to itself, so that no
 // client takes it.
 func (d *discovery) answerTopology(question *wire.Frame) wire.Frame {
-	v, standing := d.facts.view(), d.facts.standing()
-	d.reply.renew(v, d.facts)
+	v, standing := d.entries.view(), d.entries.standing()
+	d.reply.renew(v, d.entries)
 	reply := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, Cluster: d.cluster, View: question.View}, Body: d.reply.body}
 	// Until then the view and the mode may be only what the configuration says.
-	if wait.Closed(d.facts.named) && !d.node.status.provisional.Load() {
-		reply.Op = wire.Op(v.Directory.Founding)
+	if wait.Closed(d.entries.named) && !d.node.status.provisional.Load() {
+		reply.Op = wire.Op(v.Metadata.Founding)
 	}
 	var request txn.TopologyRequest
 	_ = txn.TopologyRequestBody.Decode(question.Body, &request) // then the client knows nothing

@@ -52,12 +52,12 @@ func (f *diskFacts) backupAges() (all []admin.BackupStatus, byMode map[string]ui
 	if times := f.directories.Load(); times != nil {
 		for b, last := range *times {
 			mode, age := string(b.Mode), uint64(time.Since(last).Abs().Seconds())
-			all = append(all, admin.BackupStatus{Mode: mode, Directory: b.Directory, Age: age})
+			all = append(all, admin.BackupStatus{Mode: mode, Metadata: b.Directory, Age: age})
 			byMode[mode] = max(byMode[mode], age)
 		}
 	}
 	slices.SortFunc(all, func(a, b admin.BackupStatus) int {
-		return cmp.Or(cmp.Compare(a.Directory, b.Directory), cmp.Compare(a.Mode, b.Mode))
+		return cmp.Or(cmp.Compare(a.Metadata, b.Metadata), cmp.Compare(a.Mode, b.Mode))
 	})
 	return all, byMode
 }

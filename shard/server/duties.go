@@ -63,7 +63,7 @@ func (n *Node) keepReplicas(run context.Context) {
 		n.divideMemory()
 		n.blocked.forget(v, n.hosted.all())
 		if d := n.offloads.device.Load(); d != nil {
-			d.SetPeers(n.facts.ownAddr(), otherHosts(v, n.cfg.Name))
+			d.SetPeers(n.entries.ownAddr(), otherHosts(v, n.cfg.Name))
 		}
 		k.findStopped(v)
 		k.collectLoads()
@@ -73,7 +73,7 @@ func (n *Node) keepReplicas(run context.Context) {
 		}
 		now := n.cfg.Clock.Now().Now
 		held := k.addFailed(k.tellAll(run, now, v))
-		duties := k.host.Duties(now, &v.Directory, held)
+		duties := k.host.Duties(now, &v.Metadata, held)
 		k.forgetFailures(duties)
 		done := false
 		for _, duty := range duties {
@@ -88,7 +88,7 @@ func (n *Node) keepReplicas(run context.Context) {
 		}
 		select {
 		case <-run.Done():
-		case <-n.facts.renewed:
+		case <-n.entries.renewed:
 		case <-time.After(pause):
 		}
 	}
@@ -98,8 +98,8 @@ func (n *Node) keepReplicas(run context.Context) {
 // removed shards, and of added ones that the node had forgotten. They count as failed starts.
 func (k *keeper) findStopped(v *gossip.View) {
 	known := k.shards
-	k.shards = len(v.Directory.Shards)
-	for id := topology.ID(known); v.Directory.Resharded() && int(id) < k.shards; id++ {
+	k.shards = len(v.Metadata.Shards)
+	for id := topology.ID(known); v.Metadata.Resharded() && int(id) < k.shards; id++ {
 		if k.n.hosted.find(id) == nil && k.n.keeps(id) {
 			k.failed[id] = failure{action: directory.Run}
 		}
@@ -130,9 +130,9 @@ func (k *keeper) tellAll(run context.Context, now wire.Time, v *gossip.View) []d
 	held := make([]directory.Held, len(all))
 	var wg sync.WaitGroup
 	for i, s := range all {
-		news := n.facts.news(v, s.Shard)
+		news := n.entries.news(v, s.Shard)
 		news.Urgent = k.repairs[s.Shard].successor != ""
-		news.Leader = cmp.Or(k.repairs[s.Shard].successor, k.host.Leader(now, &v.Directory, news.Shard))
+		news.Leader = cmp.Or(k.repairs[s.Shard].successor, k.host.Leader(now, &v.Metadata, news.Shard))
 		wg.Go(func() {
 			held[i], _ = ask(ctx, s, func(r *replica.Replica) directory.Held {
 				engineOf(r).SetLimits(limits.KeepBytes, limits.PinBytes, history)

@@ -43,7 +43,7 @@ func drawNumber() uint64 {
 func (n *Node) Founding() uint64 { return n.founding.Load() }
 
 // logFounding logs where the founding number comes from, if it is new to the node.
-func (f *facts) logFounding() {
+func (f *entries) logFounding() {
 	s := f.standing()
 	about := []any{"founding", fmt.Sprintf("%016x", s.Number), "data_dir", f.cfg.dataPath()}
 	switch {
@@ -72,7 +72,7 @@ var unfounded = admin.Problem{Cause: admin.CauseFounding, Severity: admin.Passin
 // reportFounding reports the nodes that the founding waits for, and those with another founding
 // number.
 func (d *discovery) reportFounding() {
-	f, peers := d.facts, d.facts.peers()
+	f, peers := d.entries, d.entries.peers()
 	if s := f.standing(); s.Number != 0 {
 		f.reportForeign(s, peers)
 		return // the problem unfounded ends when the replicas have started
@@ -105,7 +105,7 @@ func (d *discovery) reportFounding() {
 
 // reportForeign reports the nodes of other foundings. The majority need not have the data that the
 // operator wants: it may have been started without its volumes.
-func (f *facts) reportForeign(s gossip.Standing, peers []gossip.Peer) {
+func (f *entries) reportForeign(s gossip.Standing, peers []gossip.Peer) {
 	for _, other := range peers {
 		p := admin.Problem{Cause: admin.CauseOtherFounding, Severity: admin.Failure, Member: other.Name,
 			Resolved: "the node no longer reports another founding of the cluster"}
@@ -174,7 +174,7 @@ func refusal(r *gossip.Refusal, path string) error {
 
 // awaitName waits until the node has its name, and that is on disk. It returns false if the node
 // stops before.
-func (f *facts) awaitName(run context.Context) (bool, error) {
+func (f *entries) awaitName(run context.Context) (bool, error) {
 	select {
 	case <-f.named:
 	case <-f.refused:
@@ -190,13 +190,13 @@ func (f *facts) awaitName(run context.Context) (bool, error) {
 
 // stopWithoutName stops the node when it loses the name that it had taken.
 func (n *Node) stopWithoutName(run context.Context) error {
-	if !wait.For(run, n.facts.refused) {
+	if !wait.For(run, n.entries.refused) {
 		return nil
 	}
-	if !errors.Is(n.facts.refusal, errRemoved) {
-		return n.facts.refusal
+	if !errors.Is(n.entries.refusal, errRemoved) {
+		return n.entries.refusal
 	}
-	n.cfg.Log.Warn(n.facts.refusal.Error())
+	n.cfg.Log.Warn(n.entries.refusal.Error())
 	wait.Sleep(run, farewellTime)
 	n.stop()
 	return nil

@@ -55,7 +55,7 @@ func TestSlowALostShardStaysLostWithoutTheDirectoryFile(t *testing.T) {
 			}
 		}
 		c.each(c.namesBut(), c.stop)
-		c.forgetDirectory(member)
+		c.forgetMetadata(member)
 		c.start(member)
 		c.awaitDataLoss()
 	}
@@ -229,7 +229,7 @@ func TestSlowTheLogDoesNotCallAnOldClusterNew(t *testing.T) {
 	c.each(c.namesBut(), c.recovered)
 	c.each(c.namesBut(), c.stop)
 	c.emptyDir("n1")
-	c.forgetDirectory("n0")
+	c.forgetMetadata("n0")
 	c.forgetFounding("n0")
 	for _, name := range c.namesBut() {
 		cfg := c.config(name)

@@ -147,7 +147,7 @@ func (h *hostedSet) end(s *hosted, problems *health.Reported) {
 
 // newHosted returns a replica that has not started.
 func (n *Node) newHosted(id topology.ID) *hosted {
-	return &hosted{Shard: id, disk: n.disk(id), done: make(chan struct{}), wakeKeeper: n.facts.renewed}
+	return &hosted{Shard: id, disk: n.disk(id), done: make(chan struct{}), wakeKeeper: n.entries.renewed}
 }
 
 // hostFirst lists the replicas with which the node starts: those of which it has a promise, and
@@ -158,7 +158,7 @@ func (n *Node) hostFirst() {
 		held = append(held, directory.Held{Shard: wire.ShardID(id), Stopped: true})
 	}
 	var list []*hosted
-	for _, duty := range (&directory.Host{Name: n.cfg.Name}).Duties(0, &n.view().Directory, held) {
+	for _, duty := range (&directory.Host{Name: n.cfg.Name}).Duties(0, &n.view().Metadata, held) {
 		if duty.Action == directory.Run {
 			list = append(list, n.newHosted(topology.ID(duty.Shard)))
 		}
@@ -171,12 +171,12 @@ func (n *Node) hostFirst() {
 // directory, [Config.Disks] is asked only for those that the configuration or the directory gives
 // to the node.
 func (n *Node) keptShards() (ids []topology.ID) {
-	d := &n.view().Directory
+	d := &n.view().Metadata
 	for _, s := range d.Shards {
 		id := topology.ID(s.ID)
 		given := slices.Contains(s.Members, n.cfg.Name) || slices.Contains(d.Wanted(s.ID), n.cfg.Name) ||
 			n.cfg.Topology.Replicas(id) > 0 && slices.Contains(n.cfg.Topology.Groups[id].Members, n.cfg.Name)
-		if (given || n.data != nil || n.cfg.DirectoryFile != nil) && n.keeps(id) {
+		if (given || n.data != nil || n.cfg.MetadataFile != nil) && n.keeps(id) {
 			ids = append(ids, id)
 		}
 	}
@@ -189,7 +189,7 @@ func (n *Node) keptShards() (ids []topology.ID) {
 func (n *Node) keeps(id topology.ID) bool {
 	p, written, err := replica.Load(n.disk(id))
 	f := &p.Formation
-	return err != nil || written && (f.Stage == paxos.Served || f.Layout == 0 || f.Layout == n.view().Directory.Layout)
+	return err != nil || written && (f.Stage == paxos.Served || f.Layout == 0 || f.Layout == n.view().Metadata.Layout)
 }
 
 // place returns the number that the node has among the members of a shard. It is

@@ -11,7 +11,7 @@ import (
 // when it has just learned that the cluster has fewer shards.
 func TestAShardThatOnlyTheConfigurationHas(t *testing.T) {
 	n := &Node{cfg: Config{Name: "n0"}}
-	n.facts.latest.Store(&gossip.View{Topology: topology.Topology{Groups: []topology.Shard{{Members: []string{"n0"}}}}})
+	n.entries.latest.Store(&gossip.View{Topology: topology.Topology{Groups: []topology.Shard{{Members: []string{"n0"}}}}})
 	n.hosted.add(&hosted{Shard: 0})
 	n.hosted.add(&hosted{Shard: 1})
 	members, learners, _ := n.askMembers(t.Context())

@@ -40,7 +40,7 @@ func (c *Config) servers() []string {
 
 // findSelf returns the node's own address: the configured one, or else the last one, or else that
 // from which this machine reaches the cluster.
-func (f *facts) findSelf(ctx context.Context, file *directory.File) (self topology.Node, err error) {
+func (f *entries) findSelf(ctx context.Context, file *directory.File) (self topology.Node, err error) {
 	self.Name = f.cfg.Name
 	if f.cfg.Address != "" {
 		self.Host, self.Port, err = remote.Split(f.cfg.Address)
@@ -50,7 +50,7 @@ func (f *facts) findSelf(ctx context.Context, file *directory.File) (self topolo
 		return listed, nil
 	}
 	self.Port = defaultPort
-	if last, ok := file.Directory.Node(self.Name); ok && file.Name != "" {
+	if last, ok := file.Metadata.Node(self.Name); ok && file.Name != "" {
 		self.Host, self.Port = last.Host, last.Port
 		if ip, err := netip.ParseAddr(last.Host); err != nil || ofThisMachine(ip) || len(f.cfg.Join) == 0 {
 			return self, nil
@@ -70,17 +70,17 @@ func (f *facts) findSelf(ctx context.Context, file *directory.File) (self topolo
 }
 
 // read asks servers for the directory.
-func (f *facts) read(ctx context.Context, servers []string, patience time.Duration) (remote.State, error) {
+func (f *entries) read(ctx context.Context, servers []string, patience time.Duration) (remote.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	return remote.Cluster{Servers: servers, Keys: f.cfg.Keys, LookUp: f.cfg.resolver().LookUp}.Read(ctx)
 }
 
 // join asks the other nodes of the configuration for the directory, until one gives it.
-func (f *facts) join(ctx context.Context) (directory.Directory, error) {
+func (f *entries) join(ctx context.Context) (directory.Metadata, error) {
 	servers := f.cfg.servers()
 	if len(servers) == 0 {
-		return directory.Directory{}, errors.New("the data directory is empty, and the configuration names no cluster: set join to the address of a running node")
+		return directory.Metadata{}, errors.New("the data directory is empty, and the configuration names no cluster: set join to the address of a running node")
 	}
 	var logged time.Time
 	var endpoint joinEndpoint
@@ -89,10 +89,10 @@ func (f *facts) join(ctx context.Context) (directory.Directory, error) {
 		state, err := f.read(ctx, servers, joinPatience)
 		if err == nil && f.cfg.Joining != nil {
 			if err := f.cfg.Joining(ctx, servers); err != nil {
-				return state.Directory, err
+				return state.Metadata, err
 			}
 		}
-		switch got := state.Directory; {
+		switch got := state.Metadata; {
 		case ctx.Err() != nil:
 			return got, ctx.Err()
 		case err == nil && f.cfg.Encryption < state.Encryption:
@@ -110,7 +110,7 @@ func (f *facts) join(ctx context.Context) (directory.Directory, error) {
 			f.cfg.Log.Warn("the node cannot join the cluster yet, and tries again", "error", err)
 		}
 		if err := endpoint.report(ctx, f.cfg, f.self.Host, err); err != nil {
-			return state.Directory, err
+			return state.Metadata, err
 		}
 		wait.Sleep(ctx, lookUpEvery)
 	}
@@ -118,7 +118,7 @@ func (f *facts) join(ctx context.Context) (directory.Directory, error) {
 
 // settleMode lets [Config.Joining] decide about a provisional mode, when the node has its name.
 // Until then the node could not tell a new cluster from one whose other nodes are down.
-func (f *facts) settleMode(run context.Context) error {
+func (f *entries) settleMode(run context.Context) error {
 	if f.cfg.Joining == nil {
 		return nil
 	}
@@ -135,7 +135,7 @@ func (f *facts) settleMode(run context.Context) error {
 }
 
 // checkCluster returns why the node cannot be part of a cluster, or nil.
-func (f *facts) checkCluster(ctx context.Context, got *directory.Directory) error {
+func (f *entries) checkCluster(ctx context.Context, got *directory.Metadata) error {
 	if own := f.cfg.Topology.Cluster; own != 0 && own != got.Cluster {
 		return fmt.Errorf("the nodes that have answered belong to cluster %d, and the configuration says cluster %d: correct join or cluster", got.Cluster, own)
 	}
@@ -157,14 +157,14 @@ func (f *facts) checkCluster(ctx context.Context, got *directory.Directory) erro
 
 // checkJoin refuses a node that is a cluster of its own, and is told to join another one. Other
 // nodes ask the addresses in join while some node is silent.
-func (f *facts) checkJoin(ctx context.Context, stored *directory.Directory) error {
+func (f *entries) checkJoin(ctx context.Context, stored *directory.Metadata) error {
 	if len(f.cfg.Join) == 0 || len(stored.Topology().Nodes) > 1 {
 		return nil
 	}
 	switch got, err := f.read(ctx, f.cfg.Join, checkPatience); {
 	case err != nil:
 		f.cfg.Log.Warn("the node does not join: its data directory has a cluster of which it is the only node, and it goes on with that", "error", err)
-	case got.Directory.Founding != stored.Founding:
+	case got.Metadata.Founding != stored.Founding:
 		return fmt.Errorf("%s has a cluster of its own, and cannot join that of %s: name an empty data directory; `anode dump` and `anode restore` copy keys",
 			f.cfg.dataPath(), strings.Join(f.cfg.Join, ", "))
 	}

@@ -86,7 +86,7 @@ func prepareLoad(n *Node, s *hosted) error {
 		return err
 	}
 	_ = conn.Close() // nothing was sent
-	news := n.facts.news(n.view(), s.Shard)
+	news := n.entries.news(n.view(), s.Shard)
 	first := news.First()
 	first.Founding = n.founding.Load()
 	promise, err := replica.Recall(s.disk, first)
@@ -139,7 +139,7 @@ func (k *keeper) loadReplica(run context.Context, id topology.ID) <-chan error {
 
 // expected returns the listed replicas, and one that has not started for each further shard of
 // which the node is a member.
-func (h *hostedSet) expected(d *directory.Directory, node string) []*hosted {
+func (h *hostedSet) expected(d *directory.Metadata, node string) []*hosted {
 	all := slices.Clone(h.all())
 	for _, shard := range d.Shards {
 		id := topology.ID(shard.ID)

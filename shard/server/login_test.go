@@ -285,7 +285,7 @@ var loginScenarios = map[string]loginScenario{
 		if err := r.Topology.Validate(); !strings.Contains(complaint(err), "THIS CLIENT IS TOO OLD: rebuild") {
 			return fmt.Sprintf("an older client gets %+v: %v", r.Topology, err)
 		}
-		for _, kind := range []wire.Kind{wire.KindTopology, wire.KindStatus, wire.KindDirectory} {
+		for _, kind := range []wire.Kind{wire.KindTopology, wire.KindStatus, wire.KindMetadata} {
 			if f := ask(kind, s.nodes["n0"].Founding()); len(f.Body) > 0 || f.Op != 0 {
 				return fmt.Sprintf("%v in clear brings %+v", kind, f)
 			}
@@ -308,13 +308,13 @@ var loginScenarios = map[string]loginScenario{
 		as := func(key [wire.KeySize]byte) remote.Cluster {
 			return remote.Cluster{Servers: s.servers(), Keys: wire.Keys{Client: wire.NewKey(key)}}
 		}
-		d := s.facts()
+		d := s.entries()
 		d.AddPlan(directory.Plan{Counter: d.Plan.Counter + 1, ID: 1, Members: [][]string{{"n0"}}})
-		if _, err := as(billingKey).Publish(soon(), &d); !strings.Contains(complaint(err), "admin") || s.facts().Plan.Counter == d.Plan.Counter {
+		if _, err := as(billingKey).Publish(soon(), &d); !strings.Contains(complaint(err), "admin") || s.entries().Plan.Counter == d.Plan.Counter {
 			return fmt.Sprintf("a user who is no admin publishes a plan: %v", err)
 		}
 		state, err := as(newClientKey).Publish(soon(), &d)
-		if err != nil || state.Directory.Plan.Counter != d.Plan.Counter || state.Encryption != s.mode ||
+		if err != nil || state.Metadata.Plan.Counter != d.Plan.Counter || state.Encryption != s.mode ||
 			!strings.Contains(s.log.text(), `command="change of nodes" user=user8`) || !strings.Contains(s.log.text(), "plan=[[n0]] drained=[] removed=[]") {
 			return fmt.Sprintf("an admin publishes a plan: %+v, %v", state, err)
 		}
@@ -511,10 +511,10 @@ func TestWithoutEncryptionOnlyTheReplicaKeyReadsTheDirectory(t *testing.T) {
 		a = logins.Read(from.conn, time.Now(), in[0].Data)
 	}
 	s.restart(wire.EncryptionOff, s.keys)
-	f := wire.Frame{Header: wire.Header{Kind: wire.KindDirectory, Chosen: a.Proof}}
+	f := wire.Frame{Header: wire.Header{Kind: wire.KindMetadata, Chosen: a.Proof}}
 	sender, err := a.Grant.Cipher(env.System{}).Sender(&f)
 	s.must(err)
-	if got := s.exchange(from, sender.Append(nil, &f, wire.Key{})); got.Kind != wire.KindDirectoryReply || len(got.Body) > wire.MaxEncryptionBytes {
+	if got := s.exchange(from, sender.Append(nil, &f, wire.Key{})); got.Kind != wire.KindMetadataReply || len(got.Body) > wire.MaxEncryptionBytes {
 		t.Errorf("got a %v of %d bytes", got.Kind, len(got.Body))
 	}
 }

@@ -42,10 +42,10 @@ func TestHostsOnLoopback(t *testing.T) {
 			meaning[fmt.Sprint("host", i)] = host
 		}
 		n.cfg.LookUp = func(_ context.Context, host string) (netip.Addr, error) { return netip.ParseAddr(meaning[host]) }
-		n.facts.init(&n.cfg, nil, &n.problems)
-		n.facts.self = n.cfg.Topology.Nodes[0]
-		n.facts.begin(gossip.Config{}, directory.File{Directory: directory.New(&n.cfg.Topology)})
-		n.facts.resolve(t.Context(), nil)
+		n.entries.init(&n.cfg, nil, &n.problems)
+		n.entries.self = n.cfg.Topology.Nodes[0]
+		n.entries.begin(gossip.Config{}, directory.File{Metadata: directory.New(&n.cfg.Topology)})
+		n.entries.resolve(t.Context(), nil)
 		var got []admin.Problem
 		for _, p := range n.problems.Open() {
 			if p.Cause == admin.CauseLoopback {

@@ -50,7 +50,7 @@ func (n *Node) deciding() string {
 
 // Losses returns the lost shards that have a replica on this node.
 func (n *Node) Losses(ctx context.Context) (all []admin.Loss, err error) {
-	for _, s := range n.hosted.expected(&n.view().Directory, n.cfg.Name) {
+	for _, s := range n.hosted.expected(&n.view().Metadata, n.cfg.Name) {
 		loss, lost, askErr := n.askLoss(ctx, s, nil)
 		switch {
 		case errors.Is(askErr, paxos.ErrNotLost):
@@ -78,7 +78,7 @@ func (n *Node) AcceptLoss(ctx context.Context, id topology.ID, from *string) (ad
 	if s == nil {
 		return admin.Loss{}, n.notHere(id)
 	}
-	n.facts.awaitOthers(ctx) // the shard must know whether slots may have moved
+	n.entries.awaitOthers(ctx) // the shard must know whether slots may have moved
 	loss, _, err := n.askLoss(ctx, s, func(e *multipaxos.Engine, loss *admin.Loss) error {
 		switch {
 		case from != nil && *from != loss.From:
@@ -172,7 +172,7 @@ func (d *discovery) runningPeers() (names []string) {
 		return nil
 	}
 	for _, p := range d.describePeers() {
-		if !p.Foreign && p.Heard.After(d.facts.startedAt) && time.Since(p.Heard) < 2*comparedEvery {
+		if !p.Foreign && p.Heard.After(d.entries.startedAt) && time.Since(p.Heard) < 2*comparedEvery {
 			names = append(names, p.Name)
 		}
 	}

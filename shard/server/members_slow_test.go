@@ -50,8 +50,8 @@ func TestSlowThreeMembersBecomeFiveAndThreeOthers(t *testing.T) {
 			}
 			e.run(stay...)
 			e.settled(stay...)
-			if after := e.count(); after != count || e.facts().Shards[0].Epoch.Generation() != 0 {
-				t.Errorf("%d of %d keys are left after a restart, in epoch %d", after, count, e.facts().Shards[0].Epoch)
+			if after := e.count(); after != count || e.entries().Shards[0].Epoch.Generation() != 0 {
+				t.Errorf("%d of %d keys are left after a restart, in epoch %d", after, count, e.entries().Shards[0].Epoch)
 			}
 		})
 	}
@@ -138,7 +138,7 @@ func TestSlowAChangeOutlastsRestartsAndIsCancelled(t *testing.T) {
 
 // joined reports whether the directory has a node.
 func (e *elastic) joined(name string) bool {
-	return slices.ContainsFunc(e.facts().Nodes, func(n directory.Node) bool { return n.Name == name })
+	return slices.ContainsFunc(e.entries().Nodes, func(n directory.Node) bool { return n.Name == name })
 }
 
 func TestSlowAReplicaThatCannotStartIsReportedAndTriedAgain(t *testing.T) {
@@ -249,13 +249,13 @@ func TestSlowRecoverPublishesMembersWhoseDisksAreLost(t *testing.T) {
 		losses, _ = e.nodes["n0"].Losses(within(t, patience))
 		return len(losses) > 0
 	})
-	if losses[0].Unentered != "n1, n3" || e.facts().Shards[0].Epoch != 0 || len(e.stored("n2")) == 0 {
-		t.Fatalf("before the decision: %+v, %+v, and n2 has %v", losses, e.facts().Shards[0], e.stored("n2"))
+	if losses[0].Unentered != "n1, n3" || e.entries().Shards[0].Epoch != 0 || len(e.stored("n2")) == 0 {
+		t.Fatalf("before the decision: %+v, %+v, and n2 has %v", losses, e.entries().Shards[0], e.stored("n2"))
 	}
 	if _, err := e.nodes["n0"].AcceptLoss(within(t, patience), 0, &losses[0].From); err != nil {
 		t.Fatal(err)
 	}
-	e.eventually("the members are published", func() bool { return e.facts().Shards[0].Epoch == 1 })
+	e.eventually("the members are published", func() bool { return e.entries().Shards[0].Epoch == 1 })
 	for name := range disks {
 		if err := os.RemoveAll(filepath.Join(e.dir, name)); err != nil {
 			t.Fatal(err)

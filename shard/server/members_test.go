@@ -96,20 +96,20 @@ func (e *elastic) run(names ...string) {
 	}
 }
 
-// facts returns the directory.
-func (e *elastic) facts() directory.Directory {
+// entries returns the directory.
+func (e *elastic) entries() directory.Metadata {
 	e.tb.Helper()
 	state, err := remote.Cluster{Servers: e.running(), Keys: e.keys}.Read(within(e.tb, patience))
 	if err != nil {
 		e.tb.Fatal(err)
 	}
-	return state.Directory
+	return state.Metadata
 }
 
 // plan wants the same members for all shards. Without names it cancels the last plan.
 func (e *elastic) plan(names ...string) {
 	e.tb.Helper()
-	d := e.facts()
+	d := e.entries()
 	d.AddPlan(directory.Plan{Counter: d.Plan.Counter + 1, ID: 1, Members: slices.Repeat([][]string{names}, len(d.Shards))})
 	if _, err := (remote.Cluster{Servers: e.running(), Keys: e.keys}).Publish(within(e.tb, patience), &d); err != nil {
 		e.tb.Fatal(err)
@@ -131,7 +131,7 @@ func (e *elastic) settled(names ...string) {
 		})
 	}
 	e.eventually(fmt.Sprint("the published members are ", names), func() bool {
-		return !slices.ContainsFunc(e.facts().Shards, func(s directory.Shard) bool { return !directory.SameMembers(s.Members, names) })
+		return !slices.ContainsFunc(e.entries().Shards, func(s directory.Shard) bool { return !directory.SameMembers(s.Members, names) })
 	})
 }
 
@@ -243,7 +243,7 @@ func TestOneNodeGrowsIntoThreeAndIsReplaced(t *testing.T) {
 	}
 	e.stop("n0")
 	check()
-	if epoch := e.facts().Shards[0].Epoch; epoch != wire.Epoch(2) {
+	if epoch := e.entries().Shards[0].Epoch; epoch != wire.Epoch(2) {
 		t.Errorf("two changes end in epoch %d", epoch)
 	}
 }

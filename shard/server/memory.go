@@ -79,7 +79,7 @@ func (n *Node) divideMemory() {
 	if limit == 0 {
 		limit = n.machine.of(n.nodesHere())
 	}
-	replicas := max(len(n.hosted.all()), plannedReplicas(&n.view().Directory, n.cfg.Name))
+	replicas := max(len(n.hosted.all()), plannedReplicas(&n.view().Metadata, n.cfg.Name))
 	n.memory.Twice.Store(n.cfg.Durability == Memory)
 	if n.memory.Divide(limit, replicas) && limit > 0 {
 		plan := n.memory.Plan()
@@ -102,7 +102,7 @@ func (n *Node) divideMemory() {
 }
 
 // plannedReplicas returns how many replicas a node has when the plan is carried out.
-func plannedReplicas(d *directory.Directory, node string) (replicas int) {
+func plannedReplicas(d *directory.Metadata, node string) (replicas int) {
 	for id := range wire.ShardID(max(len(d.Shards), len(d.Plan.Members))) {
 		if !d.Slots.Removed(id) && slices.Contains(d.Wanted(id), node) {
 			replicas++

@@ -41,8 +41,8 @@ func TestSlowAMachineIsReplacedAtAnotherAddress(t *testing.T) {
 	e.run("n2")
 	e.eventually("the others know the old address again", func() bool {
 		state, err := remote.Cluster{Servers: []string{e.address("n0")}, Keys: e.keys}.Read(within(t, patience))
-		fact, _ := state.Directory.Node("n2")
-		return err == nil && fact.Port == 12200
+		entry, _ := state.Metadata.Node("n2")
+		return err == nil && entry.Port == 12200
 	})
 }
 
@@ -101,9 +101,9 @@ func TestSlowAnEmptyFirstNodeFoundsNoSecondCluster(t *testing.T) {
 	e.stop("n0")
 	e.adapt = func(cfg *server.Config) { cfg.Topology, cfg.Address = topology.Topology{}, e.address("n0") } // as without a file
 	e.run("n0")
-	d := e.facts()
-	if fact, _ := d.Node("n0"); !fact.Founds || fact.Zone != "a" {
-		t.Errorf("after a restart without settings, the fact about n0 is %+v", fact)
+	d := e.entries()
+	if entry, _ := d.Node("n0"); !entry.Founds || entry.Zone != "a" {
+		t.Errorf("after a restart without settings, the fact about n0 is %+v", entry)
 	}
 	if restart(patience / 2); e.nodes["n0"].Founding() != number {
 		t.Fatal("n0 has founded another cluster")
@@ -122,7 +122,7 @@ func (e *elastic) awaitSaved(name, other string) {
 	e.eventually(name+" knows "+other, func() bool {
 		saved, _ := os.ReadFile(filepath.Join(e.dir, name, directory.FileName))
 		file, _ := directory.Decode(saved) // it is empty after an error
-		_, found := file.Directory.Node(other)
+		_, found := file.Metadata.Node(other)
 		return found
 	})
 }
@@ -131,14 +131,14 @@ func (e *elastic) awaitSaved(name, other string) {
 // others save before they answer with it.
 func (e *elastic) publishRemoval(name string) {
 	e.tb.Helper()
-	var d directory.Directory
-	var fact directory.Node
+	var d directory.Metadata
+	var entry directory.Node
 	e.eventually(name+" has its name", func() (found bool) {
-		d = e.facts()
-		fact, found = d.Node(name)
+		d = e.entries()
+		entry, found = d.Node(name)
 		return found
 	})
-	d.AddNode(fact.Removal())
+	d.AddNode(entry.Removal())
 	_, err := remote.Cluster{Servers: []string{e.address("n0")}, Keys: e.keys}.Publish(within(e.tb, patience), &d)
 	e.must(err)
 }

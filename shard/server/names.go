@@ -79,7 +79,9 @@ func (b *names) lookUp(ctx context.Context, nodes []topology.Node, own string) {
 }
 
 // ownAddr returns the address of the node's base port. It does not change once it is valid.
-func (f *facts) ownAddr() wire.Addr { return netip.AddrPortFrom(f.names.ip(f.self.Host), f.self.Port) }
+func (f *entries) ownAddr() wire.Addr {
+	return netip.AddrPortFrom(f.names.ip(f.self.Host), f.self.Port)
+}
 
 // seeds returns where the configuration expects other nodes. They are asked while a node is silent.
 func (c *Config) seeds() (seeds []topology.Node) {
@@ -93,12 +95,12 @@ func (c *Config) seeds() (seeds []topology.Node) {
 // resolve looks up the node's own host, those of the configuration, and those of nodes that are
 // silent or have no address. It reports those that it cannot resolve, and returns whether the node
 // knows all addresses.
-func (f *facts) resolve(ctx context.Context, silent []topology.Node) (all bool) {
+func (f *entries) resolve(ctx context.Context, silent []topology.Node) (all bool) {
 	f.names.lookUp(ctx, append(f.cfg.seeds(), f.self), f.self.Host) // these choose the family
 	v := f.view()
-	for _, fact := range v.Directory.Nodes {
-		if !fact.Removed && !fact.Displaced && (!fact.IP.IsValid() || f.names.result(fact.Host).Err != nil) {
-			silent = append(silent, fact.Node())
+	for _, entry := range v.Metadata.Nodes {
+		if !entry.Removed && !entry.Displaced && (!entry.IP.IsValid() || f.names.result(entry.Host).Err != nil) {
+			silent = append(silent, entry.Node())
 		}
 	}
 	f.names.lookUp(ctx, slices.DeleteFunc(silent, func(node topology.Node) bool {
@@ -111,24 +113,24 @@ func (f *facts) resolve(ctx context.Context, silent []topology.Node) (all bool) 
 
 // reportNames reports the names that cannot be resolved. It returns whether the node knows all
 // addresses, and whether a name has failed.
-func (f *facts) reportNames() (all, failed bool) {
+func (f *entries) reportNames() (all, failed bool) {
 	v := f.view()
 	all = f.ownAddr().IsValid()
-	for _, fact := range v.Directory.Nodes {
-		node, listed := v.Topology.Node(fact.Name)
-		if fact.Name == f.cfg.Name {
+	for _, entry := range v.Metadata.Nodes {
+		node, listed := v.Topology.Node(entry.Name)
+		if entry.Name == f.cfg.Name {
 			node = f.self
 		}
-		err, located := f.names.result(node.Host).Err, v.Bases[fact.Name].IsValid()
-		all, failed = all && (located || !listed || fact.Displaced), failed || err != nil
-		f.reportName(fact.Name, node.Host, located, err)
+		err, located := f.names.result(node.Host).Err, v.Bases[entry.Name].IsValid()
+		all, failed = all && (located || !listed || entry.Displaced), failed || err != nil
+		f.reportName(entry.Name, node.Host, located, err)
 	}
 	f.reportLoopback()
 	return all, failed
 }
 
 // reportName reports that the host of a node cannot be resolved, or that it now can.
-func (f *facts) reportName(name, host string, located bool, err error) {
+func (f *entries) reportName(name, host string, located bool, err error) {
 	p := admin.Problem{Cause: admin.CauseUnresolved, Severity: admin.Warning, Member: name, Resolved: fmt.Sprintf("the name %s is resolved, or no longer needed", host)}
 	const repair = "repair the name service, or start the container that has the name"
 	switch {
@@ -156,16 +158,16 @@ func (f *facts) reportName(name, host string, located bool, err error) {
 func (n *Node) keepNames(run context.Context, late bool) {
 	for tries := 0; wait.Sleep(run, lookUpEvery); {
 		var silent []topology.Node
-		for _, p := range n.facts.peers() {
+		for _, p := range n.entries.peers() {
 			if p.Missed > 1 && !p.Caller {
 				silent = append(silent, p.Node)
 			}
 		}
-		all, failed := n.facts.reportNames()
+		all, failed := n.entries.reportNames()
 		if tries++; all && !failed && len(silent) == 0 {
 			tries = 0
 		} else if tries <= hastyLookUps || tries%5 == 0 {
-			all = n.facts.resolve(run, silent)
+			all = n.entries.resolve(run, silent)
 		}
 		if late && all && wait.Closed(n.loaded) && run.Err() == nil {
 			late = false
@@ -176,7 +178,7 @@ func (n *Node) keepNames(run context.Context, late bool) {
 
 // awaitOwnName waits until the node knows its own address. It returns false if the node is
 // stopped before.
-func (f *facts) awaitOwnName(run context.Context) bool {
+func (f *entries) awaitOwnName(run context.Context) bool {
 	for !f.ownAddr().IsValid() {
 		if !wait.Sleep(run, lookUpEvery/4) {
 			return false
@@ -189,7 +191,7 @@ func (f *facts) awaitOwnName(run context.Context) bool {
 // reportLoopback reports nodes whose host is a loopback address here, while other nodes are on
 // other machines. Debian and Ubuntu cause that: they give the machine's own name the address
 // 127.0.1.1 in /etc/hosts.
-func (f *facts) reportLoopback() {
+func (f *entries) reportLoopback() {
 	v := f.view()
 	nodes := v.Topology.Nodes
 	var remote []string

@@ -45,7 +45,7 @@ type Node struct {
 	machine machineShare
 	// founding is the founding number of the cluster, or 0 while it is not known.
 	founding  atomic.Uint64
-	facts     facts
+	entries   entries
 	startedAt time.Time
 	// earlyCommits begins as the value of the configuration.
 	earlyCommits atomic.Bool
@@ -75,7 +75,7 @@ func newNode(cfg Config, data *dataDir) *Node {
 	n := &Node{cfg: cfg, data: data, memory: process.NewMemory(0, 0), audit: audit.New(cfg.Log), loaded: make(chan struct{}),
 		proofKey: proofKey(cfg.Keys), secrets: seal.ForNode(cfg.Keys, cfg.Encryption), startedAt: time.Now(), packetBytes: cfg.DatagramBytes}
 	n.earlyCommits.Store(cfg.EarlyCommits)
-	n.facts.init(&n.cfg, data, &n.problems)
+	n.entries.init(&n.cfg, data, &n.problems)
 	n.blocked = blockedPorts{problems: &n.problems, of: map[string]map[wire.Addr]error{}}
 	n.offloads = offloads{cfg: &n.cfg, problems: &n.problems, wg: &n.wg}
 	n.journals = journals{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, secrets: n.secrets, beat: n.startedAt,
@@ -164,11 +164,11 @@ func (n *Node) startServices(run context.Context) {
 // begin starts what can be started at once. If the node does not know its own address yet, the rest
 // starts in the background later.
 func (n *Node) begin(ctx, run context.Context) error {
-	number, all := n.view().Directory.Founding, n.facts.resolve(ctx, nil)
+	number, all := n.view().Metadata.Founding, n.entries.resolve(ctx, nil)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	located, alone := n.facts.ownAddr().IsValid(), len(n.topology().Nodes) <= 1
+	located, alone := n.entries.ownAddr().IsValid(), len(n.topology().Nodes) <= 1
 	if located {
 		if err := n.openDiscovery(run); err != nil {
 			return err
@@ -192,7 +192,7 @@ func (n *Node) begin(ctx, run context.Context) error {
 	n.startServices(run)
 	if !located {
 		n.background(func() error {
-			if !n.facts.awaitOwnName(run) {
+			if !n.entries.awaitOwnName(run) {
 				return nil
 			}
 			if err := n.openDiscovery(run); err != nil {
@@ -202,7 +202,7 @@ func (n *Node) begin(ctx, run context.Context) error {
 		})
 		return nil
 	}
-	if number == 0 && (!alone || !n.facts.foundsAlone(ctx)) {
+	if number == 0 && (!alone || !n.entries.foundsAlone(ctx)) {
 		n.background(func() error { return n.startReplicas(run) })
 		return nil
 	}
@@ -224,7 +224,7 @@ func loadsBeforeOffloads(cfg *Config, processors int) bool {
 
 // foundsAlone waits until a node that knows no other one has founded its cluster. It returns false
 // if others call, and it takes longer.
-func (f *facts) foundsAlone(ctx context.Context) bool {
+func (f *entries) foundsAlone(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, f.cfg.FoundingWait+comparedEvery)
 	defer cancel()
 	return wait.Closed(f.named) || wait.For(ctx, f.named)
@@ -261,25 +261,25 @@ func (n *Node) goWithDisk(run context.Context, part func(context.Context)) {
 
 // startReplicas starts the replicas when the node knows the founding number and has its name.
 func (n *Node) startReplicas(run context.Context) error {
-	if named, err := n.facts.awaitName(run); !named {
+	if named, err := n.entries.awaitName(run); !named {
 		return err
 	}
-	n.founding.Store(n.view().Directory.Founding)
-	n.facts.logFounding()
+	n.founding.Store(n.view().Metadata.Founding)
+	n.entries.logFounding()
 	if n.status.provisional.Load() {
-		if err := n.facts.settleMode(run); err != nil || run.Err() != nil {
+		if err := n.entries.settleMode(run); err != nil || run.Err() != nil {
 			return err
 		}
 		n.status.provisional.Store(false)
 	}
-	n.facts.warnOfConfig()
+	n.entries.warnOfConfig()
 	n.background(func() error { return n.stopWithoutName(run) })
 	if err := n.loadReplicas(run); err != nil || run.Err() != nil {
 		return err
 	}
 	n.Solved(unfounded)
 	close(n.loaded)
-	n.wg.Go(func() { n.facts.spreadOverZones(run) })
+	n.wg.Go(func() { n.entries.spreadOverZones(run) })
 	return nil
 }
 
@@ -315,7 +315,7 @@ func (n *Node) openAdmin(ctx, run context.Context) (err error) {
 	if n.cfg.Admin.Addr == "" {
 		return nil
 	}
-	if n.admin, err = admin.Listen(ctx, n.adminConfig(), n, n.cfg.Log, n.facts.self.Host, n.facts.self.Name); err != nil {
+	if n.admin, err = admin.Listen(ctx, n.adminConfig(), n, n.cfg.Log, n.entries.self.Host, n.entries.self.Name); err != nil {
 		return err
 	}
 	n.wg.Go(func() { n.admin.Run(run) })

@@ -238,7 +238,7 @@ func (s *hosted) describeOffload(r *replica.Replica) (out offload.ReplicaState) 
 
 // openOffload opens the offloads, also for the replicas that have started without them.
 func (n *Node) openOffload(ctx, run context.Context, native bool) error {
-	err := n.offloads.open(ctx, run, n.facts.ownAddr(), otherHosts(n.view(), n.cfg.Name), native)
+	err := n.offloads.open(ctx, run, n.entries.ownAddr(), otherHosts(n.view(), n.cfg.Name), native)
 	n.offloads.attachTo(run, n.hosted.all()...)
 	return err
 }

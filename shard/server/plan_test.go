@@ -16,13 +16,13 @@ import (
 func TestOneOfTwoPlansSucceeds(t *testing.T) {
 	t.Parallel()
 	e := startElastic(t, 3, 1, server.Memory)
-	replace := func(at string, timeout time.Duration, read *directory.Directory, mark string) error {
+	replace := func(at string, timeout time.Duration, read *directory.Metadata, mark string) error {
 		nodes := remote.Cluster{Servers: []string{e.address(at)}, Keys: e.keys}
 		_, err := nodes.ReplacePlan(t.Context(), timeout, read, directory.Plan{Drained: []string{mark}})
 		return err
 	}
 	for round := range 5 {
-		read := e.facts()
+		read := e.entries()
 		var results [2]error
 		var both sync.WaitGroup
 		for i := range results {
@@ -31,16 +31,16 @@ func TestOneOfTwoPlansSucceeds(t *testing.T) {
 		both.Wait()
 		for i, err := range results {
 			if err == nil {
-				e.eventually("the plan that has succeeded counts", func() bool { return slices.Contains(e.facts().Plan.Drained, fmt.Sprint(round, i)) })
+				e.eventually("the plan that has succeeded counts", func() bool { return slices.Contains(e.entries().Plan.Drained, fmt.Sprint(round, i)) })
 			} else if !errors.Is(err, remote.ErrReplaced) && !errors.Is(err, remote.ErrUnconfirmed) {
 				t.Fatal(err)
 			}
 		}
 	}
 	e.stop("n2")
-	e.eventually("two of three nodes take a plan", func() bool { return replace("n0", patience, new(e.facts()), "majority") == nil })
+	e.eventually("two of three nodes take a plan", func() bool { return replace("n0", patience, new(e.entries()), "majority") == nil })
 	e.stop("n1")
-	if err := replace("n0", time.Second, new(e.facts()), "minority"); err == nil || e.facts().Plan.Drained[0] != "majority" {
+	if err := replace("n0", time.Second, new(e.entries()), "minority"); err == nil || e.entries().Plan.Drained[0] != "majority" {
 		t.Errorf("one of three nodes takes a plan: %v", err)
 	}
 }

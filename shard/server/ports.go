@@ -70,11 +70,11 @@ func (b *blockedPorts) forget(v *gossip.View, replicas []*hosted) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	unused := func(port wire.Addr, _ error) bool {
-		if v.Directory.Resharding() && slices.Contains(slices.Concat(v.Members...), port) {
+		if v.Metadata.Resharding() && slices.Contains(slices.Concat(v.Members...), port) {
 			return false // keys may move there
 		}
 		return !slices.ContainsFunc(replicas, func(s *hosted) bool {
-			partners := slices.Concat(v.Topology.Groups[s.Shard].Members, v.Directory.Wanted(wire.ShardID(s.Shard)))
+			partners := slices.Concat(v.Topology.Groups[s.Shard].Members, v.Metadata.Wanted(wire.ShardID(s.Shard)))
 			return slices.ContainsFunc(partners, func(name string) bool { return gossip.ReplicaAt(v.Bases[name], s.Shard) == port })
 		})
 	}

@@ -21,16 +21,16 @@ import (
 // configuration only if no shard is known to have served with it: in a new cluster, and at an
 // upgrade. Otherwise nodes that a shard has left could form it again.
 func (n *Node) recall(ctx context.Context) (err error) {
-	f := &n.facts
+	f := &n.entries
 	file, found := f.load()
 	if found { // so a start with a wrong configuration file leaves it as it is
-		f.saved = fileVersion{file.Directory.Digest(), file.Name}
+		f.saved = fileVersion{file.Metadata.Digest(), file.Name}
 	}
 	if err := f.checkOwner(&file); err != nil {
 		return err
 	}
 	past := gossip.Config{Claim: directory.Claim{Held: file.Name != ""}, Proofs: wire.NewAddressProofs(n.proofKey)}
-	stored := file.Directory.Complete() && file.Directory.Founding != 0
+	stored := file.Metadata.Complete() && file.Metadata.Founding != 0
 	if f.self, err = f.findSelf(ctx, &file); err != nil {
 		return err
 	}
@@ -38,15 +38,15 @@ func (n *Node) recall(ctx context.Context) (err error) {
 	if err := n.cfg.checkReach(written); err != nil {
 		return err
 	}
-	if n.cfg.lists() && !(stored && file.Directory.Served()) {
-		file.Directory, err = n.build(&file, &past)
+	if n.cfg.lists() && !(stored && file.Metadata.Served()) {
+		file.Metadata, err = n.build(&file, &past)
 	} else if stored && past.Claim.Held {
 		err = n.resume(ctx, &file, &past)
 	}
-	past.Recalled = file.Directory.Founding != 0
+	past.Recalled = file.Metadata.Founding != 0
 	if err == nil && !past.Claim.Held && (len(n.cfg.Join) > 0 || !n.cfg.lists()) {
 		past.Recalled = false
-		file.Directory, err = f.join(ctx)
+		file.Metadata, err = f.join(ctx)
 		n.status.provisional.Store(false)
 	}
 	if err != nil {
@@ -60,9 +60,9 @@ func (n *Node) recall(ctx context.Context) (err error) {
 }
 
 // begin makes the core, and saves its file. cfg has what the data directory says about its past.
-func (f *facts) begin(cfg gossip.Config, file directory.File) {
+func (f *entries) begin(cfg gossip.Config, file directory.File) {
 	self := directory.Node{Name: f.cfg.Name, Disk: file.Disk, Host: f.self.Host, Port: f.self.Port, Zone: f.cfg.Zone, Founds: f.cfg.founds()}
-	if last, ok := file.Directory.Node(self.Name); ok && cfg.Claim.Held {
+	if last, ok := file.Metadata.Node(self.Name); ok && cfg.Claim.Held {
 		self.Zone = cmp.Or(self.Zone, last.Zone)
 		if !f.cfg.lists() && len(f.cfg.servers()) == 0 {
 			self.Founds = last.Founds // without a file, only the first start has a layout
@@ -79,8 +79,8 @@ func (f *facts) begin(cfg gossip.Config, file directory.File) {
 }
 
 // checkOwner refuses the data directory of another node or cluster.
-func (f *facts) checkOwner(file *directory.File) error {
-	switch own, theirs := f.cfg.Topology.Cluster, file.Directory.Cluster; {
+func (f *entries) checkOwner(file *directory.File) error {
+	switch own, theirs := f.cfg.Topology.Cluster, file.Metadata.Cluster; {
 	case file.Name == "":
 	case file.Name != f.cfg.Name:
 		return errOtherNode(f.cfg.dataPath(), file.Name)
@@ -94,27 +94,27 @@ func (f *facts) checkOwner(file *directory.File) error {
 // resume goes on with the stored directory, unless the promises are of another founding: an
 // earlier version has begun again in the data directory.
 func (n *Node) resume(ctx context.Context, file *directory.File, past *gossip.Config) error {
-	top := file.Directory.Topology()
-	n.facts.latest.Store(&gossip.View{Topology: top}) // for [Node.disk]
+	top := file.Metadata.Topology()
+	n.entries.latest.Store(&gossip.View{Topology: top}) // for [Node.disk]
 	for _, place := range top.ReplicasOn(n.cfg.Name) {
 		p, written, err := n.disk(place.Group).Load()
 		switch {
 		case err != nil:
 			return fmt.Errorf("shard %d: %w", place.Group, err)
-		case written && p.Founding == file.Directory.Founding:
-			addServed(&file.Directory, &p)
+		case written && p.Founding == file.Metadata.Founding:
+			addServed(&file.Metadata, &p)
 		case written && p.Founding != 0 && n.cfg.lists():
-			file.Directory, err = n.build(file, past)
+			file.Metadata, err = n.build(file, past)
 			return err
 		}
 	}
-	return n.facts.checkJoin(ctx, &file.Directory)
+	return n.entries.checkJoin(ctx, &file.Metadata)
 }
 
 // build makes the directory from the configuration, the promises, and what the file has. It adds to
 // past what they say about the data directory.
-func (n *Node) build(file *directory.File, past *gossip.Config) (directory.Directory, error) {
-	f, top, stored := &n.facts, &n.cfg.Topology, &file.Directory
+func (n *Node) build(file *directory.File, past *gossip.Config) (directory.Metadata, error) {
+	f, top, stored := &n.entries, &n.cfg.Topology, &file.Metadata
 	f.latest.Store(&gossip.View{Topology: *top}) // for [Node.disk]
 	built, witness, kept := directory.New(top), true, keptLayout{top: top}
 	for _, place := range top.ReplicasOn(n.cfg.Name) {
@@ -152,19 +152,19 @@ func (n *Node) build(file *directory.File, past *gossip.Config) (directory.Direc
 }
 
 // warnOfConfig says which parts of the configuration no longer count.
-func (f *facts) warnOfConfig() {
+func (f *entries) warnOfConfig() {
 	v, cfg := f.view(), &f.cfg.Topology
-	now, shards := &v.Topology, len(v.Directory.Staying())
+	now, shards := &v.Topology, len(v.Metadata.Staying())
 	const move = "`anode rebalance` and `anode node drain` move replicas"
 	switch {
-	case cfg.Map.Shards != 0 && cfg.Map.Shards != v.Directory.Map.Shards && int(cfg.Map.Shards) != shards:
+	case cfg.Map.Shards != 0 && cfg.Map.Shards != v.Metadata.Map.Shards && int(cfg.Map.Shards) != shards:
 		f.cfg.Log.Warn("configuration: shards is ignored, because it counts only when a cluster is founded: `anode rebalance --shards N` changes the number",
 			"configured", cfg.Map.Shards, "shards", shards)
-	case len(cfg.Groups) == 0, cfg.Digest() == v.Directory.Layout, cfg.Digest() == now.Digest():
+	case len(cfg.Groups) == 0, cfg.Digest() == v.Metadata.Layout, cfg.Digest() == now.Digest():
 	case cfg.Replicas(0) != now.Replicas(0):
 		f.cfg.Log.Warn("configuration: replicas counts only when a cluster is founded, and is ignored: `anode rebalance --replicas N` changes the number",
 			"configured", cfg.Replicas(0), "replicas", now.Replicas(0))
-	case !v.Directory.Resharded():
+	case !v.Metadata.Resharded():
 		f.cfg.Log.Warn("configuration: placement, and the names and order of nodes, say where the replicas are only when a cluster is founded, " +
 			"and are ignored for that: " + move)
 	}
@@ -217,7 +217,7 @@ func (k *keptLayout) add(place topology.ReplicaRef, p *paxos.Promise, configured
 // check returns why the node must not start on its data directory, or nil. The stored directory
 // counts, too: another layout can give a node only shards for which it has no promise. These would
 // begin empty.
-func (k *keptLayout) check(stored *directory.Directory, path string) error {
+func (k *keptLayout) check(stored *directory.Metadata, path string) error {
 	if k.other == 0 && !k.same && stored.Served() && stored.Layout != k.top.Digest() {
 		k.other = stored.Layout
 	}

@@ -38,10 +38,10 @@ func (d *discovery) askRecords(now time.Time) {
 		return
 	}
 	r.askedAt, r.missed = now, false
-	peers := d.facts.peers()
+	peers := d.entries.peers()
 	for range peers {
 		r.next++
-		if p := &peers[r.next%len(peers)]; p.Informs && p.Missed <= 1 && len(d.facts.view().Topology.ReplicasOn(p.Name)) > 0 {
+		if p := &peers[r.next%len(peers)]; p.Informs && p.Missed <= 1 && len(d.entries.view().Topology.ReplicasOn(p.Name)) > 0 {
 			d.askPage(p.Addr)
 			return
 		}
@@ -53,15 +53,15 @@ func (d *discovery) askPage(to wire.Addr) {
 }
 
 func (d *discovery) putRecords(to wire.Addr, h wire.Header, body []byte) {
-	h.Cluster, h.Chosen = d.cluster, wire.Op(d.facts.standing().Number)
+	h.Cluster, h.Chosen = d.cluster, wire.Op(d.entries.standing().Number)
 	_ = d.out.Put(to, &wire.Frame{Header: h, Body: body}, d.keys.Replica) // the question is repeated
 }
 
 // exchangeRecords takes a question or an answer. Records have secrets, so a node that would send
 // them in clear does not answer.
 func (d *discovery) exchangeRecords(from wire.Addr, f *wire.Frame) {
-	known := slices.ContainsFunc(d.facts.peers(), func(p gossip.Peer) bool { return p.Addr == from })
-	if !known || d.mode == wire.EncryptionOff || uint64(f.Chosen) != d.facts.standing().Number {
+	known := slices.ContainsFunc(d.entries.peers(), func(p gossip.Peer) bool { return p.Addr == from })
+	if !known || d.mode == wire.EncryptionOff || uint64(f.Chosen) != d.entries.standing().Number {
 		return
 	}
 	switch table := d.node.users.Table(); {

@@ -29,8 +29,8 @@ import (
 // storedGeneration returns the generation of shard 0 in the directory of a node, or -1.
 func storedGeneration(c *cluster, name string) int {
 	b, _ := os.ReadFile(filepath.Join(c.dir, name, "directory"))
-	if f, err := directory.Decode(b); err == nil && f.Directory.Shard(0).Served {
-		return int(f.Directory.Shard(0).Epoch.Generation())
+	if f, err := directory.Decode(b); err == nil && f.Metadata.Shard(0).Served {
+		return int(f.Metadata.Shard(0).Epoch.Generation())
 	}
 	return -1
 }

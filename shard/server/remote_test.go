@@ -19,13 +19,13 @@ func TestLargeDirectoryIsPublished(t *testing.T) {
 	s := startSecured(t, wire.EncryptionRequired)
 	for _, how := range []string{"udp", "tcp", "auto"} {
 		for _, keys := range []wire.Keys{s.keys, {Client: s.keys.Client}} {
-			d := s.facts()
+			d := s.entries()
 			d.Plan.Counter, d.Plan.ID, d.Plan.Members, d.Plan.Drained = d.Plan.Counter+1, 1, [][]string{{"n0"}}, nil
 			for i := range 500 {
 				d.Plan.Drained = append(d.Plan.Drained, fmt.Sprintf("n%060d", i))
 			}
 			_, err := remote.Cluster{Servers: s.servers(), Keys: keys, Transport: how}.Publish(within(t, patience), &d)
-			if got := s.facts().Plan; err != nil || got.Counter != d.Plan.Counter || len(got.Drained) != 500 {
+			if got := s.entries().Plan; err != nil || got.Counter != d.Plan.Counter || len(got.Drained) != 500 {
 				t.Fatalf("by %s, the node has plan %d of %d: %v", how, got.Counter, d.Plan.Counter, err)
 			}
 		}

@@ -68,7 +68,7 @@ func (n *Node) startReplica(run context.Context, s *hosted) (err error) {
 // newReplica begins a new incarnation of a replica.
 func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64) (limit int64)) (*replica.Replica, error) {
 	id, v := s.Shard, n.view()
-	news := n.facts.news(v, id)
+	news := n.entries.news(v, id)
 	first := news.First()
 	first.Founding = n.founding.Load() // the directory may not be on disk
 	promise, err := replica.Boot(s.disk, first)
@@ -84,7 +84,7 @@ func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64
 	if err := s.odd.load(&n.cfg, n.data, id); err != nil {
 		return nil, err
 	}
-	saved, state, err := n.journals.open(run, s, &promise, n.shardConfig(id), v.Directory.Wanted(news.Shard))
+	saved, state, err := n.journals.open(run, s, &promise, n.shardConfig(id), v.Metadata.Wanted(news.Shard))
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +136,7 @@ func (n *Node) membersChanged(id topology.ID, last *paxos.Membership, m paxos.Me
 		n.cfg.Log.Info("the members have changed", "shard", uint32(id), "members", strings.Join(m.Names, ","), "replica", int(m.Self))
 	}
 	if *last = m; m.Publish {
-		n.facts.publish(hosting.Members(wire.ShardID(id), m))
+		n.entries.publish(hosting.Members(wire.ShardID(id), m))
 	}
 }
 
@@ -192,7 +192,7 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 	if s.journal != nil {
 		cfg.Archive = s.journal.Archive()
 	}
-	news := n.facts.news(v, id)
+	news := n.entries.news(v, id)
 	news.Configure(&cfg)
 	core, err := paxos.New(cfg, promise, n.cfg.Clock.Now().Now)
 	if err != nil {
@@ -212,14 +212,14 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 		Replicas:     func(g wire.ShardID) int { return n.topology().Replicas(topology.ID(g)) },
 		Rand:         randv2.New(randv2.NewPCG(seed, 0)),
 		RecoverAfter: wire.Duration(n.cfg.RecoverAfter), SessionTimeout: wire.Duration(n.cfg.SessionTimeout), History: n.cfg.history(),
-		Directory: func() *directory.Directory { return &n.view().Directory }, Publish: n.facts.publish,
+		Metadata: func() *directory.Metadata { return &n.view().Metadata }, Publish: n.entries.publish,
 		Early: n.earlyCommits.Load, Users: &n.users, Audit: func(e rights.Event) { n.auditEvent(id, &e) },
 		GateChanged: n.status.refresh,
 	})
 	if s.journal != nil {
 		engine.SetJournal(s.journal.HasState)
 	}
-	engine.SetMemory(share, v.Directory.Shard(news.Shard).Members)
+	engine.SetMemory(share, v.Metadata.Shard(news.Shard).Members)
 	n.copyRejected(id, "", nil)
 	engine.OnDamage(func(err error) { s.noteDamage(err) }, func(source string, err error) { n.copyRejected(id, source, err) })
 	engine.OnAlarm(func(total uint64) {
@@ -231,7 +231,7 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 
 // shardConfig returns the configuration of a replica's state.
 func (n *Node) shardConfig(id topology.ID) participant.Config {
-	return participant.Config{Shard: wire.ShardID(id), Map: n.view().Directory.Map, HistoryBytes: n.historyBytes()}
+	return participant.Config{Shard: wire.ShardID(id), Map: n.view().Metadata.Map, HistoryBytes: n.historyBytes()}
 }
 
 // deleteReplica ends a replica that its shard no longer needs, and deletes what it has stored. It

@@ -81,8 +81,8 @@ func (c *cluster) acceptDataLoss() wire.Generation {
 	return c.status(c.leader(0), 0).Epoch.Generation()
 }
 
-// forgetDirectory leaves the data directory as an earlier version would have.
-func (c *cluster) forgetDirectory(name string) {
+// forgetMetadata leaves the data directory as an earlier version would have.
+func (c *cluster) forgetMetadata(name string) {
 	c.must(os.Remove(filepath.Join(c.dir, name, "directory")))
 }
 
@@ -115,7 +115,7 @@ func TestSlowAShardThatHasServedDoesNotBeginAgain(t *testing.T) {
 		}},
 		"the others were never told": {5, 5, 3, server.Sync, func(c *cluster, members, others []string) {
 			c.each(others, c.stop)
-			c.each(others, c.forgetDirectory)
+			c.each(others, c.forgetMetadata)
 			c.startEach(slices.Concat(members, others))
 		}},
 		"only promises and journals are gone": {3, 1, 3, server.Sync, func(c *cluster, members, _ []string) {

@@ -19,9 +19,9 @@ import (
 )
 
 // amend changes the directory as a command does.
-func (e *elastic) amend(change func(*directory.Directory)) {
+func (e *elastic) amend(change func(*directory.Metadata)) {
 	e.tb.Helper()
-	d := e.facts()
+	d := e.entries()
 	change(&d)
 	if _, err := (remote.Cluster{Servers: e.running(), Keys: e.keys}).Publish(within(e.tb, patience), &d); err != nil {
 		e.tb.Fatal(err)
@@ -30,7 +30,7 @@ func (e *elastic) amend(change func(*directory.Directory)) {
 
 // planShards publishes a plan for a number of shards.
 func (e *elastic) planShards(n int) {
-	e.amend(func(d *directory.Directory) {
+	e.amend(func(d *directory.Metadata) {
 		plan, err := d.NextPlan(directory.Wish{Shards: n, Even: true})
 		if err != nil {
 			e.tb.Fatal(err)
@@ -45,7 +45,7 @@ func (e *elastic) reshard(n int) {
 	e.tb.Helper()
 	e.planShards(n)
 	e.eventually("all slots have moved", func() bool {
-		d := e.facts()
+		d := e.entries()
 		return !d.Resharding() && !d.Changing()
 	})
 }
@@ -108,15 +108,15 @@ func TestRemovedShardLeavesNothing(t *testing.T) {
 	e.reshard(1)
 	e.kill("n1")
 	e.kill("n2")
-	remove := func(d *directory.Directory) { // as the shard does after the session timeout
-		d.AddSlots(slots.Fact{Shard: 1, Version: 1 << 20, Removed: true})
+	remove := func(d *directory.Metadata) { // as the shard does after the session timeout
+		d.AddSlots(slots.Entry{Shard: 1, Version: 1 << 20, Removed: true})
 	}
 	e.amend(remove)
 	// n1 hears of it when its replica runs. n2 has ended between the fact and the deletion.
 	path := filepath.Join(e.dir, "n2", directory.FileName)
 	content, _ := os.ReadFile(path)
 	file, err := directory.Decode(content)
-	if remove(&file.Directory); err != nil || os.WriteFile(path, file.Encode(), 0o600) != nil {
+	if remove(&file.Metadata); err != nil || os.WriteFile(path, file.Encode(), 0o600) != nil {
 		t.Fatal(err)
 	}
 	e.run("n1", "n2")

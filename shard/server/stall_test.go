@@ -32,7 +32,7 @@ func unreportedStall(t *testing.T) string {
 	n.Report(unfounded)
 	n.stall = health.Stall{}
 	n.stall.Observe(long, true, health.Progress{})
-	n.facts.task.end(syscall.ENOSPC)
+	n.entries.task.end(syscall.ENOSPC)
 	n.hosted.find(1).checkpoint.steppedAt.Store(&long)
 	got := ""
 	for _, p := range n.Problems(t.Context()) {

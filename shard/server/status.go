@@ -60,7 +60,7 @@ func (r *reporter) watch(run context.Context, examine func(context.Context) (*he
 		ctx, cancel := context.WithTimeout(run, admin.LookTime)
 		defer cancel()
 		state, problems := examine(ctx)
-		r.publish(&latest().Directory, state, problems)
+		r.publish(&latest().Metadata, state, problems)
 		return state, problems
 	}
 	for tick := time.Tick(watchEvery); !wait.Closed(r.started) && run.Err() == nil; {
@@ -124,7 +124,7 @@ func (n *Node) examine(ctx context.Context) (*health.Node, []admin.Problem) {
 		Decide: n.deciding(), Cores: runtime.GOMAXPROCS(0), IdleCores: process.IdleCores(os.DirFS("/proc")),
 	}
 	state.Replicas, state.Learners, state.Reported = n.askMembers(ctx)
-	state.Offload, state.Reported = n.Offload(), slices.Concat(state.Reported, n.problems.Open(), n.status.taskProblems(&n.facts.task)) // the replicas may have taken long
+	state.Offload, state.Reported = n.Offload(), slices.Concat(state.Reported, n.problems.Open(), n.status.taskProblems(&n.entries.task)) // the replicas may have taken long
 	if d := n.discovery.Load(); d != nil {
 		state.Peers, state.Stranger = d.describePeers(), d.describeStranger()
 	}
@@ -198,12 +198,12 @@ type report struct {
 
 // askAll asks all replicas that the node should have for their state, at the same time.
 func (n *Node) askAll(ctx context.Context) []report {
-	all := n.hosted.expected(&n.view().Directory, n.cfg.Name)
+	all := n.hosted.expected(&n.view().Metadata, n.cfg.Name)
 	out := make([]report, len(all))
 	var wg sync.WaitGroup
 	for i, s := range all {
 		wg.Go(func() {
-			seen, err := s.report(ctx, n.view().Directory.SlotsPlanned)
+			seen, err := s.report(ctx, n.view().Metadata.SlotsPlanned)
 			if err != nil {
 				seen.Err, seen.ReplicaRef, seen.Members = errors.Join(err, s.failure()), n.place(s.Shard), n.members(s.Shard)
 				seen.Load = s.load.describe()
@@ -280,7 +280,7 @@ func (n *Node) askMembers(ctx context.Context) (members []health.Replica, learne
 				problems = append(problems, p)
 			}
 		default:
-			r.Change, r.Unused = n.describeStep(r, c), n.view().Directory.Unused(wire.ShardID(r.Group))
+			r.Change, r.Unused = n.describeStep(r, c), n.view().Metadata.Unused(wire.ShardID(r.Group))
 			members = append(members, *r)
 		}
 	}
@@ -304,7 +304,7 @@ func (h *hostedSet) learnerFailure(r *health.Replica, dataDir string) error {
 // describeStep returns the change of a member's shard. It lasts until the wanted members are
 // published.
 func (n *Node) describeStep(r *health.Replica, c *paxos.Change) status.Change {
-	d, id := &n.view().Directory, wire.ShardID(r.Group)
+	d, id := &n.view().Metadata, wire.ShardID(r.Group)
 	if c.Waits == paxos.WaitsForNothing && directory.SameMembers(d.Shard(id).Members, d.Wanted(id)) {
 		return status.Change{}
 	}
@@ -314,7 +314,7 @@ func (n *Node) describeStep(r *health.Replica, c *paxos.Change) status.Change {
 	}
 	// A new member that runs and has no replica yet copies another shard first, unless it reports a
 	// problem of its own.
-	silent := n.facts.silent()
+	silent := n.entries.silent()
 	if !slices.ContainsFunc(c.Nodes, func(name string) bool { return slices.Contains(r.Members, name) || slices.Contains(silent, name) }) {
 		out.Waits = status.WaitCopy
 	}

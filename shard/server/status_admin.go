@@ -36,7 +36,7 @@ func (n *Node) Describe(ctx context.Context) admin.NodeStatus {
 // describe is [reporter.publish] for the admin endpoint.
 func (r *reporter) describe(v *gossip.View, state *health.Node, problems []admin.Problem) admin.NodeStatus {
 	name, s := r.cfg.Name, r.latest()
-	self, _ := v.Directory.Node(name)
+	self, _ := v.Metadata.Node(name)
 	out := admin.NodeStatus{
 		Node: name, Cluster: v.Topology.Cluster, Zone: self.Zone, Durability: state.Durability, Offload: state.Offload,
 		Problems: problems, Normal: admin.Ready(problems), Replicas: []admin.ReplicaStatus{},
@@ -46,9 +46,9 @@ func (r *reporter) describe(v *gossip.View, state *health.Node, problems []admin
 			Logins: s.Logins, FailedLogins: s.FailedLogins, Denials: s.Denials},
 	}
 	out.Backups, out.BackupAge = r.disk.backupAges()
-	out.Drained = self.Removed || slices.Contains(v.Directory.Plan.Drained, name) && len(v.Topology.ReplicasOn(name)) == 0
-	for _, shard := range v.Directory.Shards {
-		if v.Directory.Slots.Removed(shard.ID) {
+	out.Drained = self.Removed || slices.Contains(v.Metadata.Plan.Drained, name) && len(v.Topology.ReplicasOn(name)) == 0
+	for _, shard := range v.Metadata.Shards {
+		if v.Metadata.Slots.Removed(shard.ID) {
 			out.RemovedShards = append(out.RemovedShards, topology.ID(shard.ID))
 		}
 	}
@@ -87,7 +87,7 @@ func (r *reporter) describeReplica(v *gossip.View, s *health.Replica, decide str
 	out.Generation, out.View, out.Incarnation = uint32(s.Epoch.Generation()), uint64(s.Promised-s.Epoch.First()), uint32(s.Incarnation)
 	out.Members, out.Configuration = s.Members, uint32(s.Epoch.Configuration())
 	out.Change = admin.ChangeStatus{Wanted: s.Change.Wanted, Waits: string(s.Change.Waits), Nodes: s.Change.Nodes}
-	out.Slots = describeSlots(&v.Directory, wire.ShardID(s.Group), &s.Slots)
+	out.Slots = describeSlots(&v.Metadata, wire.ShardID(s.Group), &s.Slots)
 	out.FeatureLevel = uint32(max(s.Level, s.UnknownLevel))
 	out.Leads, out.Serving, out.Led, out.Lost = s.Role.Leads, s.Role.Serving, s.Presence.Led, s.Lost
 	out.Copying = s.Presence.Copy.Active
@@ -131,7 +131,7 @@ func (r *reporter) shownHash(hash uint64) string {
 }
 
 // describeSlots is [summarizeMove] for the admin endpoint.
-func describeSlots(d *directory.Directory, id wire.ShardID, p *slots.Progress) admin.SlotsStatus {
+func describeSlots(d *directory.Metadata, id wire.ShardID, p *slots.Progress) admin.SlotsStatus {
 	out := admin.SlotsStatus{
 		Owned: p.Owned, Awaited: d.Awaited(id).Count(), Foreign: p.Foreign, Step: string(p.Step), Waits: p.Waits,
 		Finished: p.Finished, Cancelled: p.Cancelled, Restarted: p.Restarted, Sent: p.Sent,

@@ -39,7 +39,7 @@ type summary struct {
 }
 
 // publish makes the status that clients get from now on.
-func (r *reporter) publish(d *directory.Directory, state *health.Node, problems []admin.Problem) {
+func (r *reporter) publish(d *directory.Metadata, state *health.Node, problems []admin.Problem) {
 	now := time.Now()
 	s := &summary{at: now, Node: status.Node{
 		Name: r.cfg.Name, Durability: state.Durability, Data: r.memory.Taken(),
@@ -73,7 +73,7 @@ func (r *reporter) publish(d *directory.Directory, state *health.Node, problems 
 }
 
 // summarizeChange adds what a command needs to plan a change of members, and to follow it.
-func (r *reporter) summarizeChange(out *status.Node, d *directory.Directory, state *health.Node) {
+func (r *reporter) summarizeChange(out *status.Node, d *directory.Metadata, state *health.Node) {
 	out.Level, out.AllowedLevel = uint32(feature.Newest), uint32(r.cfg.FeatureLevel)
 	out.MemoryLimit, out.DiskFree, out.Learners = r.memory.Plan().Limit, r.disk.free(), state.Learners
 	if times := r.disk.backups.Load(); times != nil {
@@ -93,7 +93,7 @@ func (r *reporter) summarizeChange(out *status.Node, d *directory.Directory, sta
 }
 
 // summarizeSlots adds what a command needs to plan a change of the shards, and to follow it.
-func (r *reporter) summarizeSlots(out *status.Node, d *directory.Directory) {
+func (r *reporter) summarizeSlots(out *status.Node, d *directory.Metadata) {
 	out.Cores, out.RingFree = runtime.GOMAXPROCS(0), -1
 	if s := (unix.Statfs_t{}); r.cfg.Durability == Async && unix.Statfs(RingDir, &s) == nil && s.Blocks > 0 {
 		out.RingFree = int64(s.Bavail * uint64(s.Bsize))

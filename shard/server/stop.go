@@ -63,8 +63,8 @@ func (n *Node) AwaitStop(ctx context.Context, report func(string)) {
 // from the configuration. Once the layout has changed, the files may differ, and the names decide.
 func (n *Node) stopTurn() uint32 {
 	v := n.view()
-	if v.Directory.Resharded() || slices.ContainsFunc(v.Directory.Shards, func(s directory.Shard) bool { return s.Epoch.Configuration() > 0 }) {
-		return uint32(slices.IndexFunc(v.Directory.Nodes, func(other directory.Node) bool { return other.Name == n.cfg.Name })) + 1
+	if v.Metadata.Resharded() || slices.ContainsFunc(v.Metadata.Shards, func(s directory.Shard) bool { return s.Epoch.Configuration() > 0 }) {
+		return uint32(slices.IndexFunc(v.Metadata.Nodes, func(other directory.Node) bool { return other.Name == n.cfg.Name })) + 1
 	}
 	return uint32(slices.IndexFunc(v.Topology.Nodes, func(other topology.Node) bool { return other.Name == n.cfg.Name })) + 1
 }

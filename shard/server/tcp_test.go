@@ -17,7 +17,7 @@ import (
 func TestBlockedPortsOfANodeAreOneProblem(t *testing.T) {
 	first, second, other := netip.MustParseAddrPort("10.0.0.2:7001"), netip.MustParseAddrPort("10.0.0.2:7002"), netip.MustParseAddrPort("10.0.0.3:7001")
 	n := newNode(Config{}, nil)
-	n.facts.latest.Store(&gossip.View{
+	n.entries.latest.Store(&gossip.View{
 		Topology: topology.Topology{Groups: []topology.Shard{{Members: []string{"n1", "n2"}}, {Members: []string{"n1"}}}},
 		Bases:    map[string]netip.AddrPort{"n1": netip.AddrPortFrom(first.Addr(), 7000), "n2": netip.AddrPortFrom(other.Addr(), 7000)},
 	})

@@ -9,10 +9,10 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-func (f *facts) view() *gossip.View { return f.latest.Load() }
+func (f *entries) view() *gossip.View { return f.latest.Load() }
 
 // view returns the latest view. Any goroutine may call it, once [Node.recall] has returned.
-func (n *Node) view() *gossip.View { return n.facts.view() }
+func (n *Node) view() *gossip.View { return n.entries.view() }
 
 // topology returns the present layout of the cluster. Any goroutine may call it, and none may
 // change the result.
@@ -20,18 +20,18 @@ func (n *Node) topology() *topology.Topology { return &n.view().Topology }
 
 // Shards returns the numbers of the shards that the cluster has now, as far as the node knows.
 func (n *Node) Shards() (ids []topology.ID) {
-	for s := range n.view().Directory.Live() {
+	for s := range n.view().Metadata.Live() {
 		ids = append(ids, topology.ID(s.ID))
 	}
 	return ids
 }
 
 // logMoves logs the other nodes that have come, gone or moved.
-func (f *facts) logMoves(old, v *gossip.View) {
-	for _, now := range v.Directory.Nodes {
-		was, known := old.Directory.Node(now.Name)
+func (f *entries) logMoves(old, v *gossip.View) {
+	for _, now := range v.Metadata.Nodes {
+		was, known := old.Metadata.Node(now.Name)
 		switch {
-		case now.Name == f.cfg.Name, old.Directory.Founding == 0, now == was:
+		case now.Name == f.cfg.Name, old.Metadata.Founding == 0, now == was:
 		case now.Removed:
 			f.cfg.Log.Info("a node was removed from the cluster", "member", now.Name)
 		case now.Displaced:
@@ -52,19 +52,19 @@ func (n *Node) replicaAddr(name string, g topology.ID) wire.Addr {
 
 // logShards logs the shards that have come or gone, and those of this node whose slots have
 // changed.
-func (f *facts) logShards(old, v *gossip.View) {
-	was, now := &old.Directory, &v.Directory
+func (f *entries) logShards(old, v *gossip.View) {
+	was, now := &old.Metadata, &v.Metadata
 	if was.Founding == 0 || !now.Resharded() {
 		return
 	}
 	for g, s := range now.Shards {
-		switch before, fact := was.SlotsOf(s.ID), now.SlotsOf(s.ID); {
-		case fact.Removed && !before.Removed:
+		switch before, entry := was.SlotsOf(s.ID), now.SlotsOf(s.ID); {
+		case entry.Removed && !before.Removed:
 			f.cfg.Log.Info("an empty shard was removed", "shard", g)
 		case g >= len(was.Shards):
 			f.cfg.Log.Info("a shard was added", "shard", g, "members", strings.Join(s.Members, ","))
-		case !fact.Slots.Equal(before.Slots) && slices.Contains(s.Members, f.cfg.Name):
-			f.cfg.Log.Info("hash slots have moved", "shard", g, "slots", fact.Slots.Count(), "before", before.Slots.Count())
+		case !entry.Slots.Equal(before.Slots) && slices.Contains(s.Members, f.cfg.Name):
+			f.cfg.Log.Info("hash slots have moved", "shard", g, "slots", entry.Slots.Count(), "before", before.Slots.Count())
 		}
 	}
 }

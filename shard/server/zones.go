@@ -15,18 +15,18 @@ import (
 //
 // Only the process that has bootstrapped the cluster does this. So no restart or upgrade moves data
 // unasked.
-func (f *facts) spreadOverZones(run context.Context) {
+func (f *entries) spreadOverZones(run context.Context) {
 	if s := f.standing(); !f.cfg.founds() || !s.Founder || s.Recalled || s.Unnumbered || !placedByDefault(f.cfg.Topology) {
 		return
 	}
-	for !f.view().Directory.Bootstrapped() {
+	for !f.view().Metadata.Bootstrapped() {
 		if !wait.Sleep(run, time.Duration(gossip.AskSoon)) {
 			return
 		}
 	}
-	if plan, needed := f.view().Directory.ZonePlan(); needed {
+	if plan, needed := f.view().Metadata.ZonePlan(); needed {
 		f.cfg.Log.Info("the new cluster moves replicas, so that its shards survive the loss of a zone")
-		f.publish(func(d *directory.Directory) bool { return d.AddPlan(plan) })
+		f.publish(func(d *directory.Metadata) bool { return d.AddPlan(plan) })
 	}
 }
 

@@ -15,7 +15,7 @@ func TestABootstrapRespectsZones(t *testing.T) {
 	e.adapt = func(cfg *server.Config) { cfg.Zone = zones[cfg.Name] }
 	e.run("n0", "n1", "n2", "n3")
 	e.eventually("the shard has a member in each zone", func() bool {
-		members := e.facts().Shards[0].Members
+		members := e.entries().Shards[0].Members
 		return slices.Contains(members, "n2") && slices.Contains(members, "n3")
 	})
 }

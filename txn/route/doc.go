@@ -6,7 +6,7 @@
 // their shards. A leader uses it to ask other shards about transactions.
 //
 // The owner tells the sender how many replicas a shard has, and the sender tells the owner when to
-// ask whether that has changed, see [Sender.AskDirectory].
+// ask whether that has changed, see [Sender.AskMetadata].
 //
 // The package does not know what a request means. The caller matches answers with requests and
 // calls [Sender.Stop] when one is answered. Time comes in as an argument, and requests go out

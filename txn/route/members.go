@@ -25,7 +25,7 @@ type asking struct {
 	pause     wire.Duration
 	// later means that a later configuration was seen since the last question.
 	later bool
-	// due is the next result of [Sender.AskDirectory].
+	// due is the next result of [Sender.AskMetadata].
 	due bool
 }
 
@@ -42,16 +42,16 @@ type silence struct {
 	askAt wire.Time
 }
 
-// AskDirectory reports whether the owner should ask the nodes for the directory now, and forgets
+// AskMetadata reports whether the owner should ask the nodes for the directory now, and forgets
 // it. Call it after [Sender.Tick]. It is always false without [Config.Epoch].
-func (s *Sender) AskDirectory() bool {
+func (s *Sender) AskMetadata() bool {
 	due := s.asking.due
 	s.asking.due = false
 	return due
 }
 
-// WantsDirectory is [Sender.AskDirectory], but forgets nothing.
-func (s *Sender) WantsDirectory() bool { return s.asking.due }
+// WantsMetadata is [Sender.AskMetadata], but forgets nothing.
+func (s *Sender) WantsMetadata() bool { return s.asking.due }
 
 // Saw takes the view in the header of a frame from a shard.
 func (s *Sender) Saw(now wire.Time, id wire.ShardID, v wire.View) {

@@ -43,7 +43,7 @@ func (o *owner) run(d wire.Duration, each func()) (asked []int) {
 			return asked
 		}
 		o.now = max(o.now, at)
-		if o.Tick(o.now); o.AskDirectory() {
+		if o.Tick(o.now); o.AskMetadata() {
 			asked = append(asked, int(o.now.Sub(0)/wire.Millisecond))
 		}
 		each()

@@ -42,7 +42,7 @@ type Config struct {
 	// request is overdue or refused, and in [Sender.Relocate].
 	Replicas func(wire.ShardID) int
 	// Epoch returns the epoch of those replicas. Set it if the owner asks for the directory when
-	// [Sender.AskDirectory] says so. Without it every view counts as one of the known members.
+	// [Sender.AskMetadata] says so. Without it every view counts as one of the known members.
 	Epoch func(wire.ShardID) wire.Epoch
 	// Rand spreads the back-off.
 	Rand *rand.Rand

@@ -19,7 +19,7 @@ func TestFormerOwnerStaysUntilItsChangesAreReturned(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	layout := slots.NewLayout(topology.NewMap(3), 3, slots.Facts{
+	layout := slots.NewLayout(topology.NewMap(3), 3, slots.Entries{
 		{Shard: 0, Version: 1, Changed: 20, Slots: slots.All()}, {Shard: 1, Version: 1, Changed: 10}, {Shard: 2, Version: 1, Changed: 20},
 	})
 	for range 2 {

@@ -34,7 +34,7 @@ func (w *Watch) SetLayout(l *slots.Layout, of slots.Set) error {
 		if at := slices.IndexFunc(w.sources, func(s source) bool { return s.ID == g }); at >= 0 {
 			sources[i] = w.sources[at]
 		}
-		f := l.Fact(g)
+		f := l.Entry(g)
 		if sources[i].version = f.Version; !f.Slots.Overlaps(of) {
 			w.narrowAt = max(w.narrowAt, txn.Timestamp(f.Changed))
 		}

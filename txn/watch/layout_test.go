@@ -17,15 +17,15 @@ import (
 func followMove() {
 	founding := topology.NewMap(2)
 	slot := slots.Between(topology.Slots-1, topology.Slots)
-	released := slots.Fact{Shard: 1, Version: 7, Changed: 100}
-	taken := slots.Fact{Shard: 2, Version: 9, Changed: 101, Slots: slots.AtFounding(founding, 1)}
-	retired := slots.Fact{Shard: 1, Version: 8, Changed: 100, Removed: true}
+	released := slots.Entry{Shard: 1, Version: 7, Changed: 100}
+	taken := slots.Entry{Shard: 2, Version: 9, Changed: 101, Slots: slots.AtFounding(founding, 1)}
+	retired := slots.Entry{Shard: 1, Version: 8, Changed: 100, Removed: true}
 
 	var w *Watch
 	begin := func(after txn.Stamp) { w = New(1, txn.Selection{}, after, []Shard{{ID: 0}, {ID: 1}}) }
-	learn := func(want error, facts ...slots.Fact) {
-		if err := w.SetLayout(slots.NewLayout(founding, 3, facts), slot); !errors.Is(err, want) {
-			panic(fmt.Sprintf("the facts %v cause %v, want %v", facts, err, want))
+	learn := func(want error, entries ...slots.Entry) {
+		if err := w.SetLayout(slots.NewLayout(founding, 3, entries), slot); !errors.Is(err, want) {
+			panic(fmt.Sprintf("the facts %v cause %v, want %v", entries, err, want))
 		}
 	}
 	// round lets the shards settle what is needed. "1@7>50" asks shard 1, with version 7, for the

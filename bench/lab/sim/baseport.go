@@ -95,7 +95,7 @@ func (v visit) answerTopology(question wire.Frame) {
 	f.Ticket = question.Ticket
 	login.SetMode(&f.Header, node.mode)
 	if !f.Ticket.Clear() || node.mode != wire.EncryptionRequired {
-		f.Op, f.Body = v.directory(question.Body)
+		f.Op, f.Body = v.metadata(question.Body)
 	}
 	if a := v.c.access; a != nil && f.Ticket.Clear() && node.mode == wire.EncryptionOff {
 		a.tap.clear[v.process.Local()] = true
@@ -107,8 +107,8 @@ func (v visit) answerTopology(question wire.Frame) {
 	}
 }
 
-// directory returns the founding number, and what the node knows unless the client knows that, too.
-func (v visit) directory(question []byte) (number wire.Op, body []byte) {
+// metadata returns the founding number, and what the node knows unless the client knows that, too.
+func (v visit) metadata(question []byte) (number wire.Op, body []byte) {
 	reply := txn.TopologyReply{Topology: v.c.topology}
 	if node := v.host.node; node != nil {
 		if node.stored.Founding == 0 {

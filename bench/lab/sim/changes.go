@@ -82,8 +82,8 @@ func (p *Plan) drawChanges(seed int64, m Mode) {
 // changes watches the members of all shards, and checks them. It knows more than any node.
 type changes struct {
 	c *cluster
-	// facts has all that any node has had on its disk, and present is their layout.
-	facts   directory.Directory
+	// entries has all that any node has had on its disk, and present is their layout.
+	entries directory.Metadata
 	present layout
 	shards  []lineage
 	// plans are those that a node may still follow.
@@ -121,14 +121,14 @@ type configuration struct {
 func (l *lineage) latest() *configuration { return l.entered[len(l.entered)-1] }
 
 // learn takes the facts on the disk of a node.
-func (ch *changes) learn(d *directory.Directory) {
-	if d.Founding != ch.facts.Founding {
+func (ch *changes) learn(d *directory.Metadata) {
+	if d.Founding != ch.entries.Founding {
 		ch.bootstrap(d.Founding)
 	}
-	if ch.facts.Merge(d) {
-		ch.present.set(topologyReply(&ch.facts, &ch.facts))
+	if ch.entries.Merge(d) {
+		ch.present.set(topologyReply(&ch.entries, &ch.entries))
 	}
-	for _, a := range ch.facts.Added[len(ch.shards)-ch.c.plan.Shards:] {
+	for _, a := range ch.entries.Added[len(ch.shards)-ch.c.plan.Shards:] {
 		ch.c.addShard()
 		ch.addLineage(a.Members)
 		for _, h := range ch.c.hosts {
@@ -286,7 +286,7 @@ func (s *hosted) learns() bool {
 func (ch *changes) phase(g wire.ShardID) phase {
 	k, some := ch.shards[g].latest(), func(is func(*hosted) bool) bool { return slices.ContainsFunc(ch.c.shards[g], is) }
 	switch {
-	case k.changed && k.epoch > ch.facts.Shard(g).Epoch:
+	case k.changed && k.epoch > ch.entries.Shard(g).Epoch:
 		return entering
 	case some(func(s *hosted) bool { return s.sealed != nil && s.sealed.epoch > k.epoch }):
 		return sealing
@@ -319,7 +319,7 @@ func (ch *changes) countPowerCut(s *hosted) {
 
 // unrest says why the plan is not carried out, or returns "".
 func (ch *changes) unrest() string {
-	var first *directory.Directory
+	var first *directory.Metadata
 	for _, h := range ch.c.hosts {
 		switch {
 		case h.name == "":
@@ -341,8 +341,8 @@ func (ch *changes) unrest() string {
 		if ch.c.removed(wire.ShardID(g)) {
 			continue
 		}
-		fact, k := first.Shard(wire.ShardID(g)), ch.shards[g].latest()
-		done := fact.Epoch == k.epoch && directory.SameMembers(fact.Members, first.Wanted(fact.ID)) && len(shard) == len(k.names)
+		entry, k := first.Shard(wire.ShardID(g)), ch.shards[g].latest()
+		done := entry.Epoch == k.epoch && directory.SameMembers(entry.Members, first.Wanted(entry.ID)) && len(shard) == len(k.names)
 		for _, s := range shard {
 			done = done && s.engine != nil && s.seen.Epoch == k.epoch && (s.sealed == nil || s.sealed.epoch <= k.epoch) && !s.seen.Role.Pausing
 		}
@@ -361,10 +361,10 @@ func (ch *changes) describe() (text string) {
 		}
 	}
 	for g, shard := range ch.c.shards {
-		fact, k := ch.facts.Shards[g], ch.shards[g].latest()
+		entry, k := ch.entries.Shards[g], ch.shards[g].latest()
 		text += fmt.Sprintf("\n  shard %d: entered %v in epoch %#x, published %v in epoch %#x, wanted %v",
-			g, k.names, k.epoch, fact.Members, fact.Epoch, ch.facts.Wanted(fact.ID))
-		text += ch.c.moves.describe(fact.ID)
+			g, k.names, k.epoch, entry.Members, entry.Epoch, ch.entries.Wanted(entry.ID))
+		text += ch.c.moves.describe(entry.ID)
 		for _, s := range running(shard) {
 			st, change := s.engine.State(), s.engine.Change()
 			text += fmt.Sprintf("\n    %s: %v, %v in view %#x, chosen %#x of %#x, lost %v, waits for %v %v",

@@ -212,10 +212,10 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 	if node := s.host.node; node != nil {
 		node.news(s.shard).Configure(&cfg)
 		leading.Replicas = func(g wire.ShardID) int { return node.view.Topology.Replicas(topology.ID(g)) }
-		leading.Directory, leading.Publish = func() *directory.Directory { return node.stored }, node.update
+		leading.Metadata, leading.Publish = func() *directory.Metadata { return node.stored }, node.update
 	} else if s.c.plan.async() { // a cold start counts on the ownership, which only such a leader confirms
 		fixed := directory.New(&s.c.topology)
-		leading.Directory, leading.Publish = func() *directory.Directory { return &fixed }, func(func(*directory.Directory) bool) {}
+		leading.Metadata, leading.Publish = func() *directory.Metadata { return &fixed }, func(func(*directory.Metadata) bool) {}
 	}
 	core, err := paxos.New(cfg, promise, s.host.clock.read(s.c.w.now).Now)
 	if err != nil {

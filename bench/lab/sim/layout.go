@@ -36,7 +36,7 @@ func (l *layout) replicas(g wire.ShardID) int {
 
 // sameSlots reports whether another layout has the same shards, with the same slots.
 func (l *layout) sameSlots(other *layout) bool {
-	return len(l.addrs) == len(other.addrs) && slices.EqualFunc(l.known.Slots, other.known.Slots, func(a, b slots.Fact) bool {
+	return len(l.addrs) == len(other.addrs) && slices.EqualFunc(l.known.Slots, other.known.Slots, func(a, b slots.Entry) bool {
 		return a.Shard == b.Shard && a.Version == b.Version && a.Removed == b.Removed
 	})
 }

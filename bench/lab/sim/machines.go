@@ -29,12 +29,12 @@ const (
 
 // addSpares adds the machines that are no nodes yet. All disks are empty.
 func (c *cluster) addSpares() {
-	ch := &changes{c: c, facts: directory.New(&c.topology), names: len(c.hosts)}
+	ch := &changes{c: c, entries: directory.New(&c.topology), names: len(c.hosts)}
 	c.changes = ch
 	for _, shard := range c.topology.Groups {
 		ch.addLineage(shard.Members)
 	}
-	ch.present.set(topologyReply(&ch.facts, &ch.facts))
+	ch.present.set(topologyReply(&ch.entries, &ch.entries))
 	for range c.plan.Spares {
 		h := c.addHost()
 		h.down = true
@@ -52,11 +52,11 @@ func (c *cluster) addSpares() {
 // bootstrap checks that a new founding number is the only one.
 func (ch *changes) bootstrap(number uint64) {
 	c := ch.c
-	if ch.facts.Served() || slices.ContainsFunc(c.hosts, func(h *host) bool { return h.founding() != 0 && h.founding() != number }) {
+	if ch.entries.Served() || slices.ContainsFunc(c.hosts, func(h *host) bool { return h.founding() != 0 && h.founding() != number }) {
 		c.w.fail("a second cluster is bootstrapped")
 	}
-	ch.facts = directory.New(&c.topology)
-	ch.facts.Founding = number
+	ch.entries = directory.New(&c.topology)
+	ch.entries.Founding = number
 	c.situations[bootstrapped]++
 }
 
@@ -65,7 +65,7 @@ func (h *host) founding() uint64 {
 	if h.file == nil {
 		return 0
 	}
-	return h.file.Directory.Founding
+	return h.file.Metadata.Founding
 }
 
 // needsJoin decides whether a host with an empty disk starts with --join. One of the first nodes
@@ -78,12 +78,12 @@ func (c *cluster) needsJoin(h *host) bool {
 	remembered := slices.ContainsFunc(c.hosts, func(other *host) bool { return other.name != h.name && first(other) && other.founding() != 0 })
 	// If only its twin remembers, nobody can tell that from a disk that was lost in the bootstrap.
 	onlyTwin := !remembered && slices.ContainsFunc(c.hosts, func(other *host) bool { return other != h && other.name == h.name && other.founding() != 0 })
-	return !first(h) || onlyTwin || c.changes.facts.Served() && (!remembered || c.w.chance(0.3))
+	return !first(h) || onlyTwin || c.changes.entries.Served() && (!remembered || c.w.chance(0.3))
 }
 
 // countNamed counts the way in which a data directory has got its name.
 func (c *cluster) countNamed(h *host) {
-	switch _, known := c.changes.facts.Node(h.name); {
+	switch _, known := c.changes.entries.Node(h.name); {
 	case h.file.Name != "" || h.node.known().Founder(h.file.Disk):
 	case !known:
 		c.situations[nodeJoined]++
@@ -168,7 +168,7 @@ func (c *cluster) readdress(h *host) {
 		if slices.ContainsFunc(c.hosts, func(other *host) bool { return other.ip == ip }) {
 			continue
 		}
-		if slices.ContainsFunc(c.changes.facts.Nodes, func(n directory.Node) bool { return n.IP == ip && n.Name != h.name }) {
+		if slices.ContainsFunc(c.changes.entries.Nodes, func(n directory.Node) bool { return n.IP == ip && n.Name != h.name }) {
 			c.situations[nodeDisplaced]++
 		}
 		for _, s := range h.hosted {

@@ -245,7 +245,7 @@ func (m *moves) unrest() string {
 			}
 		}
 		for g, o := range m.shards {
-			if fact := h.node.stored.SlotsOf(wire.ShardID(g)); !fact.Removed && (fact.Version != o.Version || !fact.Slots.Equal(o.Slots)) {
+			if entry := h.node.stored.SlotsOf(wire.ShardID(g)); !entry.Removed && (entry.Version != o.Version || !entry.Slots.Equal(o.Slots)) {
 				return fmt.Sprintf("%s does not know the slots of shard %d", h.name, g)
 			}
 		}
@@ -267,12 +267,12 @@ func (m *moves) judge() error {
 
 // describe lists the slots and the moves of a shard, for the report of a failure.
 func (m *moves) describe(g wire.ShardID) string {
-	o, facts := m.shards[g], &m.c.changes.facts
+	o, entries := m.shards[g], &m.c.changes.entries
 	if o.leader == nil {
 		return ""
 	}
 	text := fmt.Sprintf("\n    owns %v at %d, wanted %v, foreign %v, out %v, in %v, published %v",
-		o.Slots, o.Version, facts.WantedSlots(g), o.Foreign, o.Out, o.In, facts.SlotsOf(g))
+		o.Slots, o.Version, entries.WantedSlots(g), o.Foreign, o.Out, o.In, entries.SlotsOf(g))
 	if o.leader.engine != nil {
 		text += fmt.Sprintf(", waits %q", o.leader.engine.Slots().Waits)
 	}

@@ -131,7 +131,7 @@ func (n *nemesis) dealSlots() func() {
 
 // cancelMoves cancels a plan that is under way.
 func (n *nemesis) cancelMoves() func() {
-	if !n.c.changes.facts.Resharding() {
+	if !n.c.changes.entries.Resharding() {
 		return nil
 	}
 	return n.cancel()

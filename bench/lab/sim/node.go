@@ -25,7 +25,7 @@ type node struct {
 	view *gossip.View
 	// stored has the facts of the view. It is nil until the process has its name, and that is on
 	// disk.
-	stored *directory.Directory
+	stored *directory.Metadata
 	// named: it has its name. saving: it writes its file. unsaved: it has to do that again.
 	named, saving, unsaved bool
 	duties                 directory.Host
@@ -38,12 +38,12 @@ func (c *cluster) startNode(h *host) {
 	n := &node{c: c, host: h, duties: directory.Host{Name: h.name}}
 	h.node = n
 	if h.file == nil {
-		h.file, h.joins = &directory.File{Disk: c.draw(), Directory: directory.New(&c.topology)}, c.needsJoin(h)
+		h.file, h.joins = &directory.File{Disk: c.draw(), Metadata: directory.New(&c.topology)}, c.needsJoin(h)
 	}
 	if h.joins && h.file.Name == "" {
 		n.join()
 	} else {
-		n.begin(h.file.Directory.Founding != 0)
+		n.begin(h.file.Metadata.Founding != 0)
 	}
 }
 
@@ -55,7 +55,7 @@ func (n *node) join() {
 	if n.core != nil {
 		return
 	}
-	if n.c.changes.facts.Served() {
+	if n.c.changes.entries.Served() {
 		n.askToJoin(netip.AddrPortFrom(n.c.anyHost().ip, basePort), 0)
 	}
 	n.after(busyEvery/2, n.join)
@@ -173,26 +173,26 @@ func (n *node) receive(port uint16, m *gossip.Message) {
 		n.tick()
 	case m.News.Proof != 0:
 		n.askToJoin(m.Addr, m.News.Proof)
-	case m.News.Directory.Founding != 0 && !m.News.Doubtful:
-		n.host.file.Directory = m.News.Directory
+	case m.News.Metadata.Founding != 0 && !m.News.Doubtful:
+		n.host.file.Metadata = m.News.Metadata
 		n.begin(false)
 	}
 }
 
 // known returns all facts of the node, also those that are not on disk yet.
-func (n *node) known() *directory.Directory {
+func (n *node) known() *directory.Metadata {
 	file, _ := n.core.File()
-	return &file.Directory
+	return &file.Metadata
 }
 
 // command takes the facts of a command.
-func (n *node) command(facts directory.Directory) {
-	n.core.Command(n.host.clock.read(n.c.w.now).Now, &directory.News{Directory: facts})
+func (n *node) command(entries directory.Metadata) {
+	n.core.Command(n.host.clock.read(n.c.w.now).Now, &directory.News{Metadata: entries})
 	n.tick()
 }
 
 // update lets a replica add facts.
-func (n *node) update(add func(*directory.Directory) bool) {
+func (n *node) update(add func(*directory.Metadata) bool) {
 	if n.core.Update(add) {
 		n.save()
 		n.within(0, &n.tickAt, n.tick)
@@ -215,8 +215,8 @@ func (n *node) save() {
 	file, digest := n.core.File()
 	n.after(delay, func() {
 		n.store(file, digest)
-		if named && n.stored != &n.view.Directory {
-			n.stored, n.host.reclaims = &n.view.Directory, false
+		if named && n.stored != &n.view.Metadata {
+			n.stored, n.host.reclaims = &n.view.Metadata, false
 			n.c.changes.learn(n.stored)
 			n.workIn(0)
 		}
@@ -229,7 +229,7 @@ func (n *node) save() {
 }
 
 func (n *node) store(file directory.File, digest uint64) {
-	*n.host.file, n.view = file, n.core.Stored(file.Directory, digest)
+	*n.host.file, n.view = file, n.core.Stored(file.Metadata, digest)
 }
 
 // news returns what the replica of a shard has to know.
@@ -315,6 +315,6 @@ func (s *hosted) delete() bool {
 }
 
 // topologyReply returns what a node with some facts tells clients, with addresses as hosts.
-func topologyReply(stored, known *directory.Directory) txn.TopologyReply {
-	return (&gossip.View{Directory: *stored, Topology: stored.Topology()}).TopologyReply(known.Slots)
+func topologyReply(stored, known *directory.Metadata) txn.TopologyReply {
+	return (&gossip.View{Metadata: *stored, Topology: stored.Topology()}).TopologyReply(known.Slots)
 }

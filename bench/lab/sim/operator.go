@@ -73,12 +73,12 @@ func (n *nemesis) read() *node {
 // propose returns the plan for members and slots after that of a node.
 func (n *nemesis) propose(at *node, wish directory.Wish) (directory.Plan, bool) {
 	c, d := n.c, at.stored
-	for _, fact := range d.Nodes {
-		i := slices.IndexFunc(c.hosts, func(h *host) bool { return h.name == fact.Name })
-		if now, _ := c.changes.facts.Node(fact.Name); i < 0 || now.Removed || c.hosts[i].dead {
-			wish.Drained = append(slices.Clip(wish.Drained), fact.Name)
+	for _, entry := range d.Nodes {
+		i := slices.IndexFunc(c.hosts, func(h *host) bool { return h.name == entry.Name })
+		if now, _ := c.changes.entries.Node(entry.Name); i < 0 || now.Removed || c.hosts[i].dead {
+			wish.Drained = append(slices.Clip(wish.Drained), entry.Name)
 		} else if !c.hosts[i].answers() {
-			wish.Down = append(wish.Down, fact.Name)
+			wish.Down = append(wish.Down, entry.Name)
 		}
 	}
 	p, err := d.NextPlan(wish)
@@ -91,14 +91,14 @@ func (n *nemesis) propose(at *node, wish directory.Wish) (directory.Plan, bool) 
 func (n *nemesis) publish(at *node, p directory.Plan) {
 	ch := n.c.changes
 	if len(ch.plans) > 0 && !slices.ContainsFunc(n.c.hosts, func(h *host) bool {
-		return h.name != "" && (h.file == nil || h.file.Directory.Plan.ID != ch.facts.Plan.ID || h.node != nil && h.node.saving)
+		return h.name != "" && (h.file == nil || h.file.Metadata.Plan.ID != ch.entries.Plan.ID || h.node != nil && h.node.saving)
 	}) {
-		ch.plans = []directory.Plan{ch.facts.Plan}
+		ch.plans = []directory.Plan{ch.entries.Plan}
 	}
 	ch.plans = append(ch.plans, p)
-	facts := at.known().Clone()
-	facts.AddPlan(p)
-	at.command(facts)
+	entries := at.known().Clone()
+	entries.AddPlan(p)
+	at.command(entries)
 	if ch.faults && n.c.plan.Changes && n.c.w.chance(0.7) {
 		n.layAmbush()
 	}
@@ -179,7 +179,7 @@ func (n *nemesis) drainDead() func() {
 // needs reports whether the latest plan that a node still has wants a node for any shard, and
 // whether it is a published member.
 func (ch *changes) needs(name string) (wanted, member bool) {
-	d := directory.Directory{Shards: ch.facts.Shards, Slots: ch.facts.Slots}
+	d := directory.Metadata{Shards: ch.entries.Shards, Slots: ch.entries.Slots}
 	for _, h := range ch.c.hosts {
 		if h.answers() {
 			d.AddPlan(h.node.known().Plan)
@@ -232,11 +232,11 @@ func (n *nemesis) remove() func() {
 	}) {
 		return nil
 	}
-	facts := at.known().Clone()
-	fact, _ := c.changes.facts.Node(h.name)
-	facts.AddNode(fact.Removal())
-	c.changes.facts.AddNode(fact.Removal())
-	at.command(facts)
+	entries := at.known().Clone()
+	entry, _ := c.changes.entries.Node(h.name)
+	entries.AddNode(entry.Removal())
+	c.changes.entries.AddNode(entry.Removal())
+	at.command(entries)
 	return func() {
 		if spares := c.spares(); len(spares) > 1 && !n.over {
 			c.join(spares[0])

@@ -117,7 +117,7 @@ func (h *historian) drawSnapshot() *client.Snapshot {
 	layout := link.Client(h.DB).Layout()
 	var moved txn.Timestamp
 	for g := range wire.ShardID(layout.Shards()) {
-		moved = max(moved, txn.Timestamp(layout.Fact(g).Changed))
+		moved = max(moved, txn.Timestamp(layout.Entry(g).Changed))
 	}
 	switch {
 	case moved > m.newest-txn.Timestamp(h.s.plan().Retention) && h.Chance(0.6):

@@ -37,7 +37,7 @@ func (c *cluster) configurations(g wire.ShardID) (all [][]string) {
 	if int(g) >= len(c.shards) {
 		return nil
 	}
-	l, published := &c.changes.shards[g], c.changes.facts.Shard(g)
+	l, published := &c.changes.shards[g], c.changes.entries.Shard(g)
 	for _, k := range l.entered {
 		if k.epoch >= published.Epoch {
 			all = append(all, k.names)

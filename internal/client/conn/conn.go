@@ -45,9 +45,9 @@ type Conn struct {
 	closing atomic.Bool   // Close was called
 	stopped chan struct{} // closed when the loop has ended
 	// end is set when the client can never work again. The loop then ends.
-	end       atomic.Pointer[error]
-	topology  atomic.Pointer[topology.Topology] // that of follower, for other goroutines
-	placement atomic.Pointer[Placement]
+	end      atomic.Pointer[error]
+	topology atomic.Pointer[topology.Topology] // that of follower, for other goroutines
+	routing  atomic.Pointer[Routing]
 	// lookUps is the context in which names are resolved. It ends with the loop.
 	lookUps    context.Context
 	endLookUps context.CancelFunc

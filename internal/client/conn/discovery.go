@@ -213,7 +213,7 @@ func (d *Discovery) accept(founding uint64, body []byte) error {
 	if m := r.Topology.Map; m.Version == topology.ReshardedVersion && (r.Founded == 0 || r.Founded > m.Shards) {
 		return fmt.Errorf("a server sent an invalid topology: it has %d shards, and was founded with %d", m.Shards, r.Founded)
 	}
-	r.Slots, _ = slots.Facts{}.With(r.Slots...) // only valid ones
+	r.Slots, _ = slots.Entries{}.With(r.Slots...) // only valid ones
 	if d.cfg.Cluster != 0 && r.Topology.Cluster != d.cfg.Cluster {
 		return fmt.Errorf("a server belongs to cluster %d, not %d", r.Topology.Cluster, d.cfg.Cluster)
 	}

@@ -153,7 +153,7 @@ func (c *Conn) receive(now wire.Time, f *wire.Frame) {
 	from := coordinator.Target{Shard: f.Shard, Replica: f.Sender}
 	if wall := int64(f.Op); wall != 0 { // only a leader tells the time
 		c.clock.record(now, wall)
-		c.placement.Load().clocks[f.Shard].record(now, wall)
+		c.routing.Load().clocks[f.Shard].record(now, wall)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -197,7 +197,7 @@ func (c *Conn) flush(now wire.Time) {
 func (c *Conn) carryOut(now wire.Time) int {
 	r := c.coord.Ready()
 	c.complete(now, r.Done)
-	if r.AskDirectory {
+	if r.AskMetadata {
 		c.askEverybody(now)
 	}
 	if len(r.Send) > 0 {

@@ -6,8 +6,8 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// Placement is what all goroutines know about the shards. It is replaced as a whole.
-type Placement struct {
+// Routing is what all goroutines know about the shards. It is replaced as a whole.
+type Routing struct {
 	// layout is that of the coordinator, and complete the last one in which each slot had an owner.
 	layout, complete *slots.Layout
 	clocks           []*ShardClock // of each shard
@@ -15,8 +15,8 @@ type Placement struct {
 
 // setLayout takes over the layout of the known directory.
 func (c *Conn) setLayout(now wire.Time) {
-	var p Placement
-	if old := c.placement.Load(); old != nil {
+	var p Routing
+	if old := c.routing.Load(); old != nil {
 		p = *old
 	}
 	if p.layout = c.follower.known.Layout(); p.complete == nil || p.layout.Complete() {
@@ -25,15 +25,15 @@ func (c *Conn) setLayout(now wire.Time) {
 	for len(p.clocks) < p.layout.Shards() {
 		p.clocks = append(p.clocks, new(ShardClock))
 	}
-	c.placement.Store(&p)
+	c.routing.Store(&p)
 	c.coord.SetLayout(now, p.layout)
 }
 
 // ShardOf returns the owner of a key. For a key that is on its way it returns the last one.
-func (p *Placement) ShardOf(key string) wire.ShardID {
+func (p *Routing) ShardOf(key string) wire.ShardID {
 	g, ok := p.layout.Of([]byte(key))
 	if !ok {
-		if g, _ = p.complete.Of([]byte(key)); p.layout.Fact(g).Removed {
+		if g, _ = p.complete.Of([]byte(key)); p.layout.Entry(g).Removed {
 			return 0
 		}
 	}
@@ -41,16 +41,16 @@ func (p *Placement) ShardOf(key string) wire.ShardID {
 }
 
 // Layout returns the owners of the slots.
-func (p *Placement) Layout() *slots.Layout { return p.layout }
+func (p *Routing) Layout() *slots.Layout { return p.layout }
 
 // ClockOf returns the clock of the shard that has a key.
-func (p *Placement) ClockOf(key string) *ShardClock { return p.clocks[p.ShardOf(key)] }
+func (p *Routing) ClockOf(key string) *ShardClock { return p.clocks[p.ShardOf(key)] }
 
-// Placement returns the present placement.
-func (c *Conn) Placement() *Placement { return c.placement.Load() }
+// Routing returns the present placement.
+func (c *Conn) Routing() *Routing { return c.routing.Load() }
 
 // Layout returns the layout of the present placement.
-func (c *Conn) Layout() *slots.Layout { return c.placement.Load().layout }
+func (c *Conn) Layout() *slots.Layout { return c.routing.Load().layout }
 
 // Topology returns the present nodes and members. The caller must not change them.
 func (c *Conn) Topology() *topology.Topology { return c.topology.Load() }

@@ -97,7 +97,7 @@ func (c *Conn) start(now wire.Time, k *Call) {
 	case Commit:
 		switch {
 		case k.Counter != "":
-			c.coord.CommitAtCounter(now, k.token, k.Work, k.Counter, c.rankAt(c.placement.Load().ShardOf(k.Counter), now))
+			c.coord.CommitAtCounter(now, k.token, k.Work, k.Counter, c.rankAt(c.routing.Load().ShardOf(k.Counter), now))
 		case k.Turn != nil:
 			c.coord.CommitInTurn(now, k.token, k.Work, k.Scanned, k.Stamped, k.Turn.Rank)
 		case k.Stamped:

@@ -18,7 +18,7 @@ func (c *Conn) Rank(g wire.ShardID, began time.Time) uint64 {
 // ones by chance.
 func (c *Conn) rankAt(g wire.ShardID, began wire.Time) uint64 {
 	const spread, step = 1000, 7 // nested calls take the ranks between two steps
-	at, _ := c.placement.Load().clocks[g].At(began, 0)
+	at, _ := c.routing.Load().clocks[g].At(began, 0)
 	return uint64(max(at-at%spread, spread)) + step*c.env.Serial()%spread
 }
 

@@ -24,8 +24,8 @@ type Refusal struct {
 // claim is how the node takes its name, and keeps it.
 type claim struct {
 	directory.Claim
-	// facts is the wait for the facts of other nodes, since the founding number became known.
-	facts silence
+	// entries is the wait for the facts of other nodes, since the founding number became known.
+	entries silence
 	// holder is the process that the directory has under the name, while it is asked.
 	holder holder
 	// taken: the process has got the name. refused: it has to stop.
@@ -33,7 +33,7 @@ type claim struct {
 }
 
 type holder struct {
-	fact         directory.Node
+	entry        directory.Node
 	addr         wire.Addr
 	nonce, proof wire.Op
 	silence      silence
@@ -53,9 +53,9 @@ func (s silence) over(now wire.Time) bool {
 }
 
 // state says what is known of the process that a fact names.
-func (h *holder) state(fact directory.Node, now wire.Time) directory.Holder {
+func (h *holder) state(entry directory.Node, now wire.Time) directory.Holder {
 	switch {
-	case h.nonce == 0 || h.fact != fact:
+	case h.nonce == 0 || h.entry != entry:
 	case h.answers:
 		return directory.HolderAnswers
 	case h.silence.over(now):
@@ -76,7 +76,7 @@ func (c *Core) informed() bool {
 			heard++
 		}
 	}
-	return c.known.Founder(c.claim.Self.Disk) || c.claim.Held || 2*heard >= len(c.peers) || c.claim.facts.over(c.now)
+	return c.known.Founder(c.claim.Self.Disk) || c.claim.Held || 2*heard >= len(c.peers) || c.claim.entries.over(c.now)
 }
 
 // keepName takes the node's name, and checks that it still has it.
@@ -86,8 +86,8 @@ func (c *Core) keepName() {
 		return
 	}
 	own.Starting = !own.taken || c.now.Sub(c.startedAt) < startingTime
-	fact, _ := c.known.Node(c.Name())
-	verdict, news := c.known.Take(own.Claim, own.holder.state(fact, c.now))
+	entry, _ := c.known.Node(c.Name())
+	verdict, news := c.known.Take(own.Claim, own.holder.state(entry, c.now))
 	if news {
 		c.changed()
 	}
@@ -98,16 +98,16 @@ func (c *Core) keepName() {
 		}
 		own.taken, own.Held, own.holder = true, true, holder{}
 	case directory.AskHolder:
-		if own.holder.nonce == 0 || own.holder.fact != fact {
-			own.holder = holder{fact: fact, addr: fact.Addr(), nonce: wire.Op(c.cfg.Draw()), silence: silence{since: c.now}}
-			if !fact.IP.IsValid() {
-				own.holder.addr = c.resolved(fact.Node())
+		if own.holder.nonce == 0 || own.holder.entry != entry {
+			own.holder = holder{entry: entry, addr: entry.Addr(), nonce: wire.Op(c.cfg.Draw()), silence: silence{since: c.now}}
+			if !entry.IP.IsValid() {
+				own.holder.addr = c.resolved(entry.Node())
 			}
 			c.askHolder()
 		}
 	default:
 		near, _ := c.known.Overlap(own.Self)
-		own.refused, c.ready.Refusal = true, &Refusal{verdict, own.Self, fact, near}
+		own.refused, c.ready.Refusal = true, &Refusal{verdict, own.Self, entry, near}
 	}
 }
 
@@ -126,5 +126,5 @@ func (c *Core) hearHolder(reply *Message) {
 		c.askHolder()
 		return
 	}
-	h.answers = uint64(reply.Chosen) == c.founding.number && (got.Name == c.claim.Self.Name || got.Name == "" && h.fact.Disks == 0)
+	h.answers = uint64(reply.Chosen) == c.founding.number && (got.Name == c.claim.Self.Name || got.Name == "" && h.entry.Disks == 0)
 }

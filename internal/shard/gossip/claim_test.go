@@ -9,7 +9,7 @@ import (
 
 // A process that stalls while it asks the holder of its name must not take it for silent.
 func TestAStallIsNoSilence(t *testing.T) {
-	began, fact := wire.Time(1), directory.Node{Name: "n0"}
+	began, entry := wire.Time(1), directory.Node{Name: "n0"}
 	for _, c := range []struct {
 		after  wire.Duration
 		rounds int
@@ -19,8 +19,8 @@ func TestAStallIsNoSilence(t *testing.T) {
 		{HolderPatience / 2, 100, directory.HolderUnknown},
 		{HolderPatience, int(HolderPatience / AskSoon), directory.HolderSilent},
 	} {
-		h := holder{fact: fact, nonce: 1, silence: silence{began, c.rounds}}
-		if got := h.state(fact, began.Add(c.after)); got != c.want {
+		h := holder{entry: entry, nonce: 1, silence: silence{began, c.rounds}}
+		if got := h.state(entry, began.Add(c.after)); got != c.want {
 			t.Errorf("after %v and %d questions the holder is %d, want %d", c.after, c.rounds, got, c.want)
 		}
 	}
@@ -29,7 +29,7 @@ func TestAStallIsNoSilence(t *testing.T) {
 // The answer of a node counts for its layout, although the founding number was not settled then.
 func TestAnEarlyAnswerSupportsALayout(t *testing.T) {
 	c := Core{founding: &founding{others: []counterpart{{number: 7}, {number: 8}}}, peers: []Peer{{layout: 1}, {layout: 2}}}
-	if !c.supported(&directory.Directory{Founding: 7, Layout: 1}) || c.supported(&directory.Directory{Founding: 7, Layout: 2}) {
+	if !c.supported(&directory.Metadata{Founding: 7, Layout: 1}) || c.supported(&directory.Metadata{Founding: 7, Layout: 2}) {
 		t.Error("only the first layout has a node of the founding")
 	}
 }

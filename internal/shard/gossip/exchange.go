@@ -24,10 +24,10 @@ func (c *Core) ask() {
 	f := c.founding
 	if f.founds = c.claim.Self.Founds; f.number == 0 {
 		if f.conclude(); f.number != 0 { // there is no other node
-			c.beginDirectory(true)
+			c.beginMetadata(true)
 		}
 	}
-	c.claim.facts.rounds++
+	c.claim.entries.rounds++
 	c.claim.holder.silence.rounds++
 	c.askHolder()
 	c.keepName()
@@ -125,7 +125,7 @@ func (c *Core) answer(wall int64, question *Message) {
 		}
 		c.oldFounder.asks(question.Op)
 	}
-	number, process := c.founding.asked(question.View != drawsNone && got.Directory.Founding == 0)
+	number, process := c.founding.asked(question.View != drawsNone && got.Metadata.Founding == 0)
 	reply := Message{Addr: from, Header: wire.Header{Kind: wire.KindFoundingReply, View: wire.View(process), Op: question.Op, Chosen: wire.Op(number)}}
 	news := c.merge(got)
 	if news && got.Disk == 0 && i < 0 {
@@ -184,12 +184,12 @@ func (c *Core) learn(reply *Message) {
 	}
 	f.answered(uint64(reply.Op), theirs, uint64(reply.View))
 	p.Missed, p.answeredAt = 0, c.now
-	p.disk, p.digest, p.earlierDigest, p.layout = got.Disk, got.Digest, got.EarlierDigest, got.Directory.Layout
+	p.disk, p.digest, p.earlierDigest, p.layout = got.Disk, got.Digest, got.EarlierDigest, got.Metadata.Layout
 	if p.Name == FounderOf(c.cfg.Listed) && c.oldFounder.run != reply.View {
 		c.oldFounder = oldFounder{run: reply.View}
 	}
 	if had == 0 && f.number != 0 {
-		c.beginDirectory(theirs == 0)
+		c.beginMetadata(theirs == 0)
 	}
 	c.merge(got)
 	if p.Informs = theirs != 0 && theirs == f.number; c.foreign(who) {

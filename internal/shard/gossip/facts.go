@@ -12,7 +12,7 @@ func (c *Core) File() (file directory.File, digest uint64) { return c.file, c.di
 
 // Update lets the author of a fact add it. If that is news, other nodes hear of it at once, and the
 // view follows when it is on disk.
-func (c *Core) Update(add func(*directory.Directory) (news bool)) bool {
+func (c *Core) Update(add func(*directory.Metadata) (news bool)) bool {
 	if !add(&c.known) {
 		return false
 	}
@@ -24,24 +24,24 @@ func (c *Core) Update(add func(*directory.Directory) (news bool)) bool {
 // changed follows each change of the known facts.
 func (c *Core) changed() {
 	c.digest, c.earlierDigest = c.known.Digest(), c.known.EarlierDigest()
-	c.file.Directory, c.ready.Save = c.known.Clone(), true
+	c.file.Metadata, c.ready.Save = c.known.Clone(), true
 }
 
 // Command adds the facts of an admin. It returns the answer, and whether they were news.
 func (c *Core) Command(now wire.Time, got *directory.News) (answer *directory.News, news bool) {
 	c.now = now
-	news = c.merge(&directory.News{Directory: got.Directory})
+	news = c.merge(&directory.News{Metadata: got.Metadata})
 	return c.answerCommand(got), news
 }
 
 // newsFor returns the body of a frame. It has the whole directory if the receiver is known to have
 // other facts. p is nil if nothing is known of the receiver.
 func (c *Core) newsFor(p *Peer) *directory.News {
-	known := &c.file.Directory
+	known := &c.file.Metadata
 	out := &directory.News{Disk: c.claim.Self.Disk, Name: c.Name(), Unnumbered: c.cfg.Unnumbered, Digest: c.digest, EarlierDigest: c.earlierDigest}
-	out.Directory = directory.Directory{Founding: known.Founding, Layout: known.Layout}
+	out.Metadata = directory.Metadata{Founding: known.Founding, Layout: known.Layout}
 	if own, ok := known.Node(out.Name); ok && own.Disk == out.Disk {
-		out.Directory.Nodes = []directory.Node{own}
+		out.Metadata.Nodes = []directory.Node{own}
 	} else {
 		out.Padding = make([]byte, c.cfg.Overhead)
 	}
@@ -50,9 +50,9 @@ func (c *Core) newsFor(p *Peer) *directory.News {
 	case p.Missed > SomeMissed:
 		out.To = p.Name
 	case p.digest == 0 && p.earlierDigest != 0 && p.earlierDigest != out.EarlierDigest:
-		out.Directory = known.Earlier()
+		out.Metadata = known.Earlier()
 	case p.digest != 0 && p.digest != c.digest:
-		out.To, out.Directory = p.Name, *known
+		out.To, out.Metadata = p.Name, *known
 	default:
 		out.To = p.Name
 	}
@@ -63,16 +63,16 @@ func (c *Core) newsFor(p *Peer) *directory.News {
 // that are on disk.
 func (c *Core) answerCommand(got *directory.News) *directory.News {
 	c.ballot = c.ballot.Max(got.Ballot)
-	return &directory.News{Disk: c.claim.Self.Disk, Name: c.Name(), Directory: c.view.Directory, Doubtful: c.outvoted() || c.unconfirmed(), Ballot: c.ballot}
+	return &directory.News{Disk: c.claim.Self.Disk, Name: c.Name(), Metadata: c.view.Metadata, Doubtful: c.outvoted() || c.unconfirmed(), Ballot: c.ballot}
 }
 
 // merge adds the facts of another node, or of a command.
 //
 // A node with an empty data directory has made its directory from the configuration. It gives that
-// up for one that [directory.Directory.Supersedes] it, unless some node agrees with it.
+// up for one that [directory.Metadata.Supersedes] it, unless some node agrees with it.
 func (c *Core) merge(got *directory.News) (news bool) {
 	c.unnumbered = c.unnumbered || got.Unnumbered
-	if theirs := &got.Directory; !c.claim.Held && theirs.Supersedes(&c.known, c.claim.Self.Disk) && !c.supported(&c.known) {
+	if theirs := &got.Metadata; !c.claim.Held && theirs.Supersedes(&c.known, c.claim.Self.Disk) && !c.supported(&c.known) {
 		c.known = theirs.Clone()
 	} else if !c.known.Merge(theirs) {
 		return false
@@ -85,7 +85,7 @@ func (c *Core) merge(got *directory.News) (news bool) {
 }
 
 // supported reports whether some node has answered with the founding and the layout of a directory.
-func (c *Core) supported(known *directory.Directory) bool {
+func (c *Core) supported(known *directory.Metadata) bool {
 	for i := range c.peers {
 		if c.founding.others[i].number == known.Founding && c.peers[i].layout == known.Layout {
 			return true

@@ -168,10 +168,10 @@ func (o *oldFounder) asks(nonce wire.Op) {
 	}
 }
 
-// beginDirectory begins the directory when the founding number has become known. drawn says that
+// beginMetadata begins the directory when the founding number has become known. drawn says that
 // this node has drawn it.
-func (c *Core) beginDirectory(drawn bool) {
-	c.claim.facts = silence{since: c.now}
+func (c *Core) beginMetadata(drawn bool) {
+	c.claim.entries = silence{since: c.now}
 	c.known.Founding = c.founding.number
 	if drawn || c.oldFounder.rounds >= 2 {
 		c.known.AddFounder(c.claim.Self.Disk)

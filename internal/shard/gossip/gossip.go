@@ -88,7 +88,7 @@ type Core struct {
 
 	// known has all facts, and digest and earlierDigest are theirs. file has a copy that never
 	// changes, which messages share.
-	known                 directory.Directory
+	known                 directory.Metadata
 	digest, earlierDigest uint64
 	file                  directory.File
 	// view is the latest one, and followed the one that the peers are from.
@@ -111,7 +111,7 @@ type Core struct {
 // New returns the core of a process. The directory in the file is the stored one, or that of the
 // cluster to join, or one that is made from the configuration.
 func New(cfg Config, file directory.File) *Core {
-	c := &Core{cfg: cfg, known: file.Directory.Clone(), file: file, view: &View{}, claim: claim{Claim: cfg.Claim}, greetedAt: never}
+	c := &Core{cfg: cfg, known: file.Metadata.Clone(), file: file, view: &View{}, claim: claim{Claim: cfg.Claim}, greetedAt: never}
 	c.founding = newFounding(c.known.Founding, false, 0, cfg.Draw)
 	c.changed()
 	return c
@@ -120,7 +120,7 @@ func New(cfg Config, file directory.File) *Core {
 // Start begins the protocol, when the node knows its own address and has called [Core.Stored]: no
 // other node may learn the ID of a data directory that does not have it yet.
 func (c *Core) Start(now wire.Time) {
-	c.now, c.startedAt, c.claim.facts.since = now, now, now
+	c.now, c.startedAt, c.claim.entries.since = now, now, now
 	if ip := c.cfg.Resolved(c.claim.Self.Host); !ip.IsUnspecified() {
 		c.claim.Self.IP = ip
 	}

@@ -64,7 +64,7 @@ func (c *cluster) draw() uint64 {
 }
 
 func (c *cluster) emptyDisk() directory.File {
-	return directory.File{Disk: c.draw(), Directory: directory.New(&c.top)}
+	return directory.File{Disk: c.draw(), Metadata: directory.New(&c.top)}
 }
 
 // start starts a process. It replaces the one at its host.
@@ -86,7 +86,7 @@ func (c *cluster) start(name, host string, disk directory.File) *process {
 func (p *process) save() {
 	file, digest := p.File()
 	p.disk = file
-	p.Stored(file.Directory, digest)
+	p.Stored(file.Metadata, digest)
 }
 
 func (c *cluster) run(d wire.Duration) {
@@ -119,7 +119,7 @@ func (c *cluster) deliver() {
 // discord says why the processes do not have their names and the same facts on disk, or returns "".
 func (c *cluster) discord() string {
 	for _, p := range c.runs {
-		if p.refusal != nil || p.disk.Name != p.Name() || p.disk.Directory.Digest() != c.runs[0].digest {
+		if p.refusal != nil || p.disk.Name != p.Name() || p.disk.Metadata.Digest() != c.runs[0].digest {
 			return fmt.Sprintf("%s has %+v, and the refusal %+v", p.Name(), p.disk, p.refusal)
 		}
 	}
@@ -185,7 +185,7 @@ var scenarios = map[string]func() string{
 	"news-wait-for-the-round": func() string {
 		c := bootstrapped()
 		c.run(AskEvery / 2)
-		c.runs[1].Update(func(d *directory.Directory) bool { return d.AddPlan(directory.Plan{Counter: 1}) })
+		c.runs[1].Update(func(d *directory.Metadata) bool { return d.AddPlan(directory.Plan{Counter: 1}) })
 		c.run(AskSoon / 5)
 		return c.discord()
 	},
@@ -216,7 +216,7 @@ var scenarios = map[string]func() string{
 			c.runs[0].Step(c.now, 0, &Message{netip.MustParseAddrPort("10.0.0.9:1"), wire.Header{Kind: wire.KindFounding, Chosen: proof}, &directory.News{}, bytes})
 			return c.runs[0].Ready().Send[0].News
 		}
-		if got := ask(0, 100); ask(0, 1) != nil || got.Directory.Complete() || !ask(got.Proof, 100).Directory.Complete() {
+		if got := ask(0, 100); ask(0, 1) != nil || got.Metadata.Complete() || !ask(got.Proof, 100).Metadata.Complete() {
 			return "the directory must go to an address if it is proved, and only then"
 		}
 		return ""
@@ -250,7 +250,7 @@ func TestAListedNodeJoinsTheClusterOfTheOthers(t *testing.T) {
 		c.start(n.Name, n.Host, c.emptyDisk())
 	}
 	c.run(AskEvery)
-	c.runs[0].Update(func(d *directory.Directory) bool { return d.AddShard(directory.Shard{Served: true}) })
+	c.runs[0].Update(func(d *directory.Metadata) bool { return d.AddShard(directory.Shard{Served: true}) })
 	c.run(AskEvery)
 	c.top = three
 	c.start("c", "10.0.0.3", c.emptyDisk())

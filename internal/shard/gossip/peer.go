@@ -100,9 +100,9 @@ func (c *Core) follow() {
 			if addr := v.Bases[node.Name]; p.Addr != addr {
 				p.Addr, p.called, p.proof = addr, wire.Addr{}, 0
 			}
-			fact, _ := v.Directory.Node(node.Name)
-			p.Host, p.Port = fact.Host, fact.Port
-			p.Caller, p.often = false, fact.Founds && !v.Directory.Founder(c.claim.Self.Disk)
+			entry, _ := v.Metadata.Node(node.Name)
+			p.Host, p.Port = entry.Host, entry.Port
+			p.Caller, p.often = false, entry.Founds && !v.Metadata.Founder(c.claim.Self.Disk)
 		}
 	}
 	for i := len(c.peers) - 1; i >= 0; i-- {
@@ -122,7 +122,7 @@ func (c *Core) follow() {
 // must not found a cluster then, but join that one. If it has founded one already, it must say so.
 // The frame may be a recorded one, so only the answer to a question counts.
 func (c *Core) meet(from wire.Addr, got *directory.News) {
-	own, theirs := c.founding.number, got.Directory.Founding
+	own, theirs := c.founding.number, got.Metadata.Founding
 	if got.Name == "" || got.Name == c.claim.Self.Name || theirs == 0 || theirs == own {
 		return
 	}

@@ -15,8 +15,8 @@ import (
 
 // View is the cluster as a node knew it at one time. Its facts are on disk. It never changes.
 type View struct {
-	Directory directory.Directory
-	Digest    uint64 // of the directory
+	Metadata directory.Metadata
+	Digest   uint64 // of the directory
 	// Topology has the nodes of the configuration first, in their order.
 	Topology topology.Topology
 	// Bases has the base port of each node of the topology. One that is not known is not valid.
@@ -31,8 +31,8 @@ type View struct {
 
 // Stored tells the core which result of [Core.File] is on disk. Call it again when a host has a new
 // address. It returns the view, which is a new one only if the replicas have to be told something.
-func (c *Core) Stored(stored directory.Directory, digest uint64) *View {
-	v := &View{Directory: stored, Digest: digest, Topology: stored.Topology(), Bases: map[string]wire.Addr{}}
+func (c *Core) Stored(stored directory.Metadata, digest uint64) *View {
+	v := &View{Metadata: stored, Digest: digest, Topology: stored.Topology(), Bases: map[string]wire.Addr{}}
 	c.locate(v)
 	v.Addrs = maps.Clone(v.Bases)
 	for i := range c.peers {
@@ -63,20 +63,20 @@ func (c *Core) locate(v *View) {
 	}
 	slices.SortStableFunc(v.Topology.Nodes, func(a, b topology.Node) int { return cmp.Compare(uint(place(a)), uint(place(b))) }) // -1 comes last
 	for i, node := range v.Topology.Nodes {
-		fact, _ := v.Directory.Node(node.Name)
+		entry, _ := v.Metadata.Node(node.Name)
 		switch {
-		case fact.Displaced:
-			fact.IP = netip.Addr{}
-		case fact.IP.IsValid():
+		case entry.Displaced:
+			entry.IP = netip.Addr{}
+		case entry.IP.IsValid():
 		case node.Name == self.Name:
 			node = self
 		default:
 			if at := place(node); at >= 0 {
 				node = c.cfg.Listed[at]
 			}
-			fact.IP, fact.Port = c.cfg.Resolved(node.Host), node.Port
+			entry.IP, entry.Port = c.cfg.Resolved(node.Host), node.Port
 		}
-		v.Topology.Nodes[i], v.Bases[node.Name] = node, fact.Addr()
+		v.Topology.Nodes[i], v.Bases[node.Name] = node, entry.Addr()
 	}
 	v.Bases[self.Name] = c.resolved(self)
 }
@@ -94,14 +94,14 @@ func ReplicaAt(base wire.Addr, g topology.ID) wire.Addr {
 // TopologyReply returns the answer to clients that ask for the layout. Its facts about slots need
 // not be on the node's disk: the log of their shard has them, and clients wait for them at the end
 // of a move.
-func (v *View) TopologyReply(known slots.Facts) txn.TopologyReply {
-	d := v.Directory
-	d.Slots = slices.DeleteFunc(slices.Clone(known), func(f slots.Fact) bool { return int64(f.Shard) >= int64(len(d.Shards)) })
+func (v *View) TopologyReply(known slots.Entries) txn.TopologyReply {
+	d := v.Metadata
+	d.Slots = slices.DeleteFunc(slices.Clone(known), func(f slots.Entry) bool { return int64(f.Shard) >= int64(len(d.Shards)) })
 	reply := txn.TopologyReply{Topology: d.Topology()}
 	reply.Topology.Nodes = v.Topology.Nodes
 	for _, node := range v.Topology.Nodes {
-		fact, _ := d.Node(node.Name)
-		reply.Versions = append(reply.Versions, txn.NodeVersion{Disks: uint64(fact.Disks), Disk: fact.Disk, Starts: fact.Starts})
+		entry, _ := d.Node(node.Name)
+		reply.Versions = append(reply.Versions, txn.NodeVersion{Disks: uint64(entry.Disks), Disk: entry.Disk, Starts: entry.Starts})
 	}
 	for _, s := range d.Shards {
 		reply.Epochs = append(reply.Epochs, s.Epoch)

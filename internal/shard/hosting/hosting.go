@@ -19,9 +19,9 @@ import (
 // News is what a node knows, and its replica of one shard has to know.
 type News struct {
 	// Name is that of the node. Directory has the facts that are on its disk.
-	Name      string
-	Directory *directory.Directory
-	Shard     wire.ShardID
+	Name     string
+	Metadata *directory.Metadata
+	Shard    wire.ShardID
 	// MayHaveServed: the shard must not form by itself, see [paxos.Past].
 	MayHaveServed bool
 	// Shards are the addresses of the members of all shards, by the directory. Nodes has the
@@ -42,14 +42,14 @@ func NewsOf(c *gossip.Core, v *gossip.View, id wire.ShardID) News {
 		nodes[name] = gossip.ReplicaAt(base, topology.ID(id))
 	}
 	return News{
-		Name: c.Name(), Directory: &v.Directory, Shard: id, Shards: v.Members, Nodes: nodes,
+		Name: c.Name(), Metadata: &v.Metadata, Shard: id, Shards: v.Members, Nodes: nodes,
 		MayHaveServed: c.MayHaveServed(id, v.Topology.Groups[id].Members), Silent: c.Silent(),
 	}
 }
 
 // Members returns the update which says that a shard has served with some members.
-func Members(id wire.ShardID, m paxos.Membership) func(*directory.Directory) bool {
-	return func(d *directory.Directory) bool {
+func Members(id wire.ShardID, m paxos.Membership) func(*directory.Metadata) bool {
+	return func(d *directory.Metadata) bool {
 		return d.AddShard(directory.Shard{ID: id, Epoch: m.Epoch, Served: true, Members: m.Names})
 	}
 }
@@ -57,8 +57,8 @@ func Members(id wire.ShardID, m paxos.Membership) func(*directory.Directory) boo
 // First returns the promise for [replica.Boot]. It has a replica number only while the shard has
 // the members of its founding, because later a number says nothing about the owner of a disk.
 func (n *News) First() paxos.Promise {
-	p := paxos.Promise{Cluster: wire.ClusterID(n.Directory.Cluster), Group: n.Shard, Replica: paxos.Guest, Founding: n.Directory.Founding}
-	if s := n.Directory.Shard(n.Shard); s.Epoch.Configuration() == 0 && slices.Contains(s.Members, n.Name) {
+	p := paxos.Promise{Cluster: wire.ClusterID(n.Metadata.Cluster), Group: n.Shard, Replica: paxos.Guest, Founding: n.Metadata.Founding}
+	if s := n.Metadata.Shard(n.Shard); s.Epoch.Configuration() == 0 && slices.Contains(s.Members, n.Name) {
 		p.Replica = wire.ReplicaID(slices.Index(s.Members, n.Name))
 	}
 	return p
@@ -66,28 +66,28 @@ func (n *News) First() paxos.Promise {
 
 // Configure sets the fields that say who the replica is, and who the other members are.
 func (n *News) Configure(cfg *paxos.Config) {
-	cfg.Cluster, cfg.Group, cfg.Name, cfg.Layout = wire.ClusterID(n.Directory.Cluster), n.Shard, n.Name, n.Directory.Layout
+	cfg.Cluster, cfg.Group, cfg.Name, cfg.Layout = wire.ClusterID(n.Metadata.Cluster), n.Shard, n.Name, n.Metadata.Layout
 	past, d := n.forCore(n.Silent)
-	cfg.Past, cfg.Directory = past, &d
+	cfg.Past, cfg.Metadata = past, &d
 }
 
 // Locate sets the fields that say where the replicas are.
 func (n *News) Locate(cfg *replica.Config) {
-	cfg.Cluster, cfg.Shard, cfg.Name = wire.ClusterID(n.Directory.Cluster), n.Shard, n.Name
+	cfg.Cluster, cfg.Shard, cfg.Name = wire.ClusterID(n.Metadata.Cluster), n.Shard, n.Name
 	cfg.Shards, cfg.Nodes = n.Shards, n.Nodes
 }
 
-func (n *News) forCore(down []string) (paxos.Past, paxos.Directory) {
-	s, wanted := n.Directory.Shard(n.Shard), n.Directory.Wanted(n.Shard)
+func (n *News) forCore(down []string) (paxos.Past, paxos.Metadata) {
+	s, wanted := n.Metadata.Shard(n.Shard), n.Metadata.Wanted(n.Shard)
 	return paxos.Past{Served: n.MayHaveServed, Epoch: s.Epoch},
-		paxos.Directory{Members: s.Members, Next: directory.Step(s.Members, wanted, down), Wanted: wanted, Leader: n.Leader, Urgent: n.Urgent}
+		paxos.Metadata{Members: s.Members, Next: directory.Step(s.Members, wanted, down), Wanted: wanted, Leader: n.Leader, Urgent: n.Urgent}
 }
 
 // changing is the engine of a replica whose members can change.
 type changing interface {
 	Presence() paxos.Presence
 	Membership() paxos.Membership
-	SetDirectory(paxos.Past, paxos.Directory)
+	SetMetadata(paxos.Past, paxos.Metadata)
 	Change() paxos.Change
 }
 
@@ -104,7 +104,7 @@ func Tell(r *replica.Replica, n *News) directory.Held {
 			down = append(down, name)
 		}
 	}
-	e.SetDirectory(n.forCore(down))
+	e.SetMetadata(n.forCore(down))
 	c := e.Change()
 	return directory.Held{
 		Shard: n.Shard, Ready: !c.Learner || c.Ready || c.Waits == paxos.WaitsForRelease,

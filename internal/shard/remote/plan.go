@@ -39,7 +39,7 @@ var (
 
 // ReplacePlan publishes a directory with a new plan, unless the nodes have a later plan than that
 // directory. It gives the plan its version. The timeout is for each round.
-func (c Cluster) ReplacePlan(ctx context.Context, timeout time.Duration, read *directory.Directory, plan directory.Plan) (State, error) {
+func (c Cluster) ReplacePlan(ctx context.Context, timeout time.Duration, read *directory.Metadata, plan directory.Plan) (State, error) {
 	r := replacement{
 		draw: rand.Uint64,
 		ask: func(question *directory.News) (State, error) {
@@ -62,7 +62,7 @@ type replacement struct {
 	sent []directory.Ballot
 }
 
-func (r *replacement) run(read *directory.Directory, plan directory.Plan) (s State, err error) {
+func (r *replacement) run(read *directory.Metadata, plan directory.Plan) (s State, err error) {
 	plan.Counter = read.Plan.Counter
 	for range maxBallots {
 		began := time.Now()
@@ -82,7 +82,7 @@ func (r *replacement) run(read *directory.Directory, plan directory.Plan) (s Sta
 }
 
 // attempt runs both rounds with one ballot.
-func (r *replacement) attempt(read *directory.Directory, plan directory.Plan) (State, error) {
+func (r *replacement) attempt(read *directory.Metadata, plan directory.Plan) (State, error) {
 	ballot := plan.Ballot()
 	if s, err := r.round(read, &directory.News{Ballot: ballot}); err != nil {
 		return s, err
@@ -90,20 +90,20 @@ func (r *replacement) attempt(read *directory.Directory, plan directory.Plan) (S
 	next := read.Clone()
 	next.AddPlan(plan)
 	r.sent = append(r.sent, ballot)
-	return r.round(read, &directory.News{Ballot: ballot, Directory: next})
+	return r.round(read, &directory.News{Ballot: ballot, Metadata: next})
 }
 
 // round asks the nodes, and fails unless their answers let the command go on.
-func (r *replacement) round(read *directory.Directory, question *directory.News) (State, error) {
+func (r *replacement) round(read *directory.Metadata, question *directory.News) (State, error) {
 	s, err := r.ask(question)
 	if err != nil {
 		return s, err
 	}
-	if s.Directory.Founding != read.Founding {
+	if s.Metadata.Founding != read.Founding {
 		return s, errDoubtful
 	}
-	s.Directory.Merge(read)
-	switch found := s.Directory.Plan.Ballot(); {
+	s.Metadata.Merge(read)
+	switch found := s.Metadata.Plan.Ballot(); {
 	case found != read.Plan.Ballot() && !slices.Contains(r.sent, found):
 		return s, ErrReplaced
 	case s.ballot.Max(question.Ballot) != question.Ballot:
@@ -114,7 +114,7 @@ func (r *replacement) round(read *directory.Directory, question *directory.News)
 
 // checkQuorum fails unless most nodes of shard 0 have answered.
 func (s *State) checkQuorum() error {
-	members := s.Directory.Shard(0).Members
+	members := s.Metadata.Shard(0).Members
 	silent := slices.DeleteFunc(slices.Clone(members), func(name string) bool { return s.Nodes[name] == Answers })
 	if len(silent) > wire.MaxFailures(len(members)) {
 		return fmt.Errorf("a plan needs most nodes of shard 0, and there is no answer from %s: start or replace them, "+

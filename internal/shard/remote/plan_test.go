@@ -24,15 +24,15 @@ var raceNodes = []string{"a", "b", "c"}
 
 // ask reaches the nodes one by one. Other commands run in between.
 func (r *race) ask(question *directory.News, yield func(struct{}) bool) State {
-	s := State{Directory: directory.Directory{Founding: 1}, Nodes: map[string]Presence{}}
+	s := State{Metadata: directory.Metadata{Founding: 1}, Nodes: map[string]Presence{}}
 	for _, i := range r.Perm(len(r.nodes)) {
 		if yield(struct{}{}); r.lossy && r.IntN(3) == 0 {
 			continue
 		}
 		n := &r.nodes[i]
-		n.Directory.Merge(&question.Directory)
+		n.Metadata.Merge(&question.Metadata)
 		n.ballot = n.ballot.Max(question.Ballot)
-		s.Directory.Merge(&n.Directory)
+		s.Metadata.Merge(&n.Metadata)
 		s.ballot, s.Nodes[raceNodes[i]] = s.ballot.Max(n.ballot), Answers
 	}
 	return s
@@ -41,7 +41,7 @@ func (r *race) ask(question *directory.News, yield func(struct{}) bool) State {
 func (r *race) command(name string) iter.Seq[struct{}] {
 	return func(yield func(struct{}) bool) {
 		c := replacement{draw: r.Uint64, pause: func(time.Duration) {}, ask: func(q *directory.News) (State, error) { return r.ask(q, yield), nil }}
-		read := r.nodes[r.IntN(3)].Directory.Clone()
+		read := r.nodes[r.IntN(3)].Metadata.Clone()
 		_, r.results[name] = c.run(&read, directory.Plan{Drained: append(slices.Clone(read.Plan.Drained), name)})
 	}
 }
@@ -50,7 +50,7 @@ func (r *race) command(name string) iter.Seq[struct{}] {
 func runRace(seed uint64) string {
 	r := race{Rand: rand.New(rand.NewPCG(seed, 0)), lossy: seed%2 == 0, results: map[string]error{}}
 	for i := range r.nodes { // the ballot is that of a command that was killed
-		r.nodes[i] = State{Directory: directory.Directory{Founding: 1, Shards: []directory.Shard{{Members: raceNodes}}}, ballot: directory.Ballot{Counter: seed % 3}}
+		r.nodes[i] = State{Metadata: directory.Metadata{Founding: 1, Shards: []directory.Shard{{Members: raceNodes}}}, ballot: directory.Ballot{Counter: seed % 3}}
 	}
 	var steps []func() (struct{}, bool)
 	for _, name := range []string{"x", "y", "z"} {
@@ -62,11 +62,11 @@ func runRace(seed uint64) string {
 		for range r.IntN(8) {
 			step()
 		}
-		r.nodes[r.IntN(3)].Directory.Merge(&r.nodes[r.IntN(3)].Directory)
+		r.nodes[r.IntN(3)].Metadata.Merge(&r.nodes[r.IntN(3)].Metadata)
 	}
-	last := &r.nodes[0].Directory
-	last.Merge(&r.nodes[1].Directory)
-	last.Merge(&r.nodes[2].Directory)
+	last := &r.nodes[0].Metadata
+	last.Merge(&r.nodes[1].Metadata)
+	last.Merge(&r.nodes[2].Metadata)
 	for name, err := range r.results {
 		counts := slices.Contains(last.Plan.Drained, name)
 		if counts != (err == nil) && !errors.Is(err, ErrUnconfirmed) {

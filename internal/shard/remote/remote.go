@@ -78,8 +78,8 @@ const (
 
 // State is what the nodes have answered.
 type State struct {
-	// Directory has the facts of all answers.
-	Directory directory.Directory
+	// Metadata has the facts of all answers.
+	Metadata directory.Metadata
 	// Nodes lacks those that are silent.
 	Nodes map[string]Presence
 	// Encryption is the weakest mode of the nodes that have given their directory.
@@ -91,14 +91,14 @@ type State struct {
 // Read asks the servers, and then all nodes of the directory. It waits for a first answer until the
 // context ends, and half a second more if some node is silent, or a second by TCP.
 func (c Cluster) Read(ctx context.Context) (State, error) {
-	return c.Publish(ctx, &directory.Directory{})
+	return c.Publish(ctx, &directory.Metadata{})
 }
 
 // Publish gives the nodes a directory that was read and then changed. It succeeds if at least one
 // node has synced its facts, or later ones; this node tells the others. It waits like
 // [Cluster.Read]. For a new plan, use [Cluster.ReplacePlan].
-func (c Cluster) Publish(ctx context.Context, facts *directory.Directory) (State, error) {
-	return c.exchange(ctx, &directory.News{Directory: *facts})
+func (c Cluster) Publish(ctx context.Context, entries *directory.Metadata) (State, error) {
+	return c.exchange(ctx, &directory.News{Metadata: *entries})
 }
 
 // exchange sends a question to all nodes, and collects the answers.
@@ -107,14 +107,14 @@ func (c Cluster) exchange(ctx context.Context, question *directory.News) (State,
 	if err != nil {
 		return State{}, err
 	}
-	facts, body := &question.Directory, wire.AppendValue(nil, question)
+	entries, body := &question.Metadata, wire.AppendValue(nil, question)
 	if limit := wire.MaxBody - seal.ClientOverhead; len(body) > limit {
 		return State{}, fmt.Errorf("the directory would take %d bytes, more than the %d of one frame: use shorter names, or fewer replicas", len(body), limit)
 	}
 	c.Transport = cmp.Or(c.Transport, "udp")
 	// A name can have both address families, and nodes listen at one. So the families take turns.
 	for turn := patience; ; turn *= 2 {
-		v := visit{Cluster: c, facts: facts, body: body, state: State{Directory: facts.Clone(), Nodes: map[string]Presence{}}}
+		v := visit{Cluster: c, entries: entries, body: body, state: State{Metadata: entries.Clone(), Nodes: map[string]Presence{}}}
 		v.needsQuorum = question.Ballot != directory.Ballot{}
 		if len(other) > 0 {
 			v.turnEnds = time.Now().Add(turn)
@@ -132,7 +132,7 @@ func (c Cluster) exchange(ctx context.Context, question *directory.News) (State,
 // visit is one round of questions.
 type visit struct {
 	Cluster
-	facts    *directory.Directory
+	entries  *directory.Metadata
 	body     []byte // of the question, with the facts
 	state    State
 	base     *baseport.Client
@@ -182,7 +182,7 @@ func Split(address string) (host string, port uint16, err error) {
 
 // addNodes adds the nodes of the directory that are not asked yet.
 func (v *visit) addNodes(ctx context.Context) {
-	for _, n := range v.state.Directory.Nodes {
+	for _, n := range v.state.Metadata.Nodes {
 		if n.Removed || slices.Contains(v.added, n) {
 			continue
 		}
@@ -272,7 +272,7 @@ func (v *visit) over(conn transport.Conn) bool {
 	case v.needsQuorum && v.state.checkQuorum() != nil:
 		return false
 	}
-	return time.Since(v.answeredAt) > wait || !slices.ContainsFunc(v.state.Directory.Nodes, func(n directory.Node) bool {
+	return time.Since(v.answeredAt) > wait || !slices.ContainsFunc(v.state.Metadata.Nodes, func(n directory.Node) bool {
 		return !n.Removed && v.state.Nodes[n.Name] == Silent
 	})
 }
@@ -282,7 +282,7 @@ func (v *visit) over(conn transport.Conn) bool {
 func (v *visit) ask() {
 	kind, now := wire.KindFounding, time.Now()
 	if v.base.Login() != nil {
-		kind = wire.KindDirectory
+		kind = wire.KindMetadata
 	}
 	for _, t := range v.targets {
 		switch {
@@ -310,7 +310,7 @@ func (v *visit) receive(a baseport.Answer) {
 			case f.Op != t.nonce:
 			case f.Kind == wire.KindFoundingReply:
 				v.answered(t, &f, uint64(f.Chosen))
-			case f.Kind != wire.KindDirectoryReply:
+			case f.Kind != wire.KindMetadataReply:
 			case len(f.Body) > 0:
 				v.answered(t, &f, uint64(f.View))
 			case login.ModeOf(&f.Header) == wire.EncryptionOff:
@@ -326,7 +326,7 @@ func (v *visit) answered(t *target, reply *wire.Frame, founding uint64) {
 	// A node that joins takes this mode. The Challenge may have been recorded, or forged with the
 	// client key.
 	mode := login.ModeOf(&reply.Header)
-	known, got := &v.state.Directory, directory.ReadNews(reply.Body)
+	known, got := &v.state.Metadata, directory.ReadNews(reply.Body)
 	switch {
 	case got.Proof != 0: // the proof was too old, or for the other transport
 		t.challenge = nil
@@ -341,13 +341,13 @@ func (v *visit) answered(t *target, reply *wire.Frame, founding uint64) {
 		if t.name != "" && v.state.Nodes[t.name] == Silent {
 			v.state.Nodes[t.name] = Old
 		}
-	case got.Directory.Complete() && got.Directory.Founding == founding:
+	case got.Metadata.Complete() && got.Metadata.Founding == founding:
 		if known.Founding == 0 {
-			*known = got.Directory.Clone()
+			*known = got.Metadata.Clone()
 		}
-		known.Merge(&got.Directory)
+		known.Merge(&got.Metadata)
 		v.state.ballot = v.state.ballot.Max(got.Ballot)
-		if got.Directory.Merge(v.facts) {
+		if got.Metadata.Merge(v.entries) {
 			v.why = errUnstored
 			return
 		}

@@ -55,12 +55,12 @@ func (c *cost) count(iteration func()) {
 
 // cluster is two shards in one goroutine, on a network that loses nothing.
 type cluster struct {
-	t         *testing.T
-	now       wire.Time
-	directory directory.Directory
-	members   []*member
-	answers   []wire.Frame // to clients
-	cost      cost
+	t        *testing.T
+	now      wire.Time
+	metadata directory.Metadata
+	members  []*member
+	answers  []wire.Frame // to clients
+	cost     cost
 }
 
 type member struct {
@@ -76,11 +76,11 @@ type member struct {
 func newCluster(t *testing.T) *cluster {
 	c := &cluster{t: t, now: 1}
 	names := []string{"a", "b", "c"}
-	c.directory = directory.New(&topology.Topology{Cluster: clusterID, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: names}}})
+	c.metadata = directory.New(&topology.Topology{Cluster: clusterID, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: names}}})
 	for g, peers := range addresses {
 		id := wire.ShardID(g)
-		c.directory.AddAddition(directory.Addition{ID: id, Members: names[:len(peers)]})
-		c.directory.AddShard(directory.Shard{ID: id, Served: true, Members: names[:len(peers)]})
+		c.metadata.AddAddition(directory.Addition{ID: id, Members: names[:len(peers)]})
+		c.metadata.AddShard(directory.Shard{ID: id, Served: true, Members: names[:len(peers)]})
 		for r := range peers {
 			m := &member{c: c, id: id, self: wire.ReplicaID(r)}
 			m.boot()
@@ -104,9 +104,9 @@ func (m *member) boot() {
 	}, promise, c.now)
 	must(c.t, err)
 	m.engine = multipaxos.New(core, m.shard(), leader.Config{
-		Replicas:  func(g wire.ShardID) int { return len(c.directory.Shard(g).Members) },
-		Directory: func() *directory.Directory { return &c.directory },
-		Publish:   func(update func(*directory.Directory) bool) { update(&c.directory) },
+		Replicas: func(g wire.ShardID) int { return len(c.metadata.Shard(g).Members) },
+		Metadata: func() *directory.Metadata { return &c.metadata },
+		Publish:  func(update func(*directory.Metadata) bool) { update(&c.metadata) },
 		// Old versions stay, as in a large shard.
 		Retention: retention, GarbageBytes: 1 << 30, SessionTimeout: sessionTimeout, BatchBytes: 256 << 10,
 	})

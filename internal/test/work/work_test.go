@@ -206,7 +206,7 @@ func (l *loaded) start() {
 
 // move gives all slots to shard 1. Keys expire before shard 0 purges them.
 func (l *loaded) move() {
-	l.directory.AddPlan(directory.Plan{Counter: 1, Slots: []slots.Set{1: slots.All()}})
+	l.metadata.AddPlan(directory.Plan{Counter: 1, Slots: []slots.Set{1: slots.All()}})
 	l.await("the keys have left", func() bool { return l.state().Stats().Store.Versions == 0 })
 	if !l.members[3].engine.Participant().Value(l.key('a', 0)).Found {
 		l.t.Fatal("the hot key has not arrived")

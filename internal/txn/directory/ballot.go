@@ -9,7 +9,7 @@ type Ballot struct{ Counter, ID uint64 }
 // Ballot returns the version of the plan.
 func (p *Plan) Ballot() Ballot { return Ballot{p.Counter, p.ID} }
 
-// Max returns the higher of two ballots, in the order of [Directory.AddPlan].
+// Max returns the higher of two ballots, in the order of [Metadata.AddPlan].
 func (b Ballot) Max(o Ballot) Ballot {
 	if cmp.Or(cmp.Compare(b.Counter, o.Counter), cmp.Compare(b.ID, o.ID)) < 0 {
 		return o

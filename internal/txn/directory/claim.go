@@ -47,28 +47,28 @@ const (
 // Take gives the name to a process if it may have it, and reports whether that is news. The process
 // calls it at its start, when it has the facts of other nodes, and whenever it learns a fact. Of
 // two processes that take a name at the same time, one later gets [NameLost].
-func (d *Directory) Take(c Claim, holder Holder) (v Verdict, news bool) {
-	fact, found := d.Node(c.Self.Name)
+func (d *Metadata) Take(c Claim, holder Holder) (v Verdict, news bool) {
+	entry, found := d.Node(c.Self.Name)
 	next := c.Self
-	next.Disks, next.Starts = fact.Disks, fact.Starts
-	switch mine := fact.Disk == next.Disk; {
-	case next == fact:
+	next.Disks, next.Starts = entry.Disks, entry.Starts
+	switch mine := entry.Disk == next.Disk; {
+	case next == entry:
 		return NameHeld, d.displace(next)
-	case fact.Removed && c.Held:
+	case entry.Removed && c.Held:
 		return NameRemoved, false
-	case fact.Removed || !found:
+	case entry.Removed || !found:
 		if _, overlaps := d.Overlap(next); overlaps {
 			return PortsInUse, false
 		}
-		next.Disks, next.Starts = fact.nextDisks(), 0
-	case fact.Disks == 0 && (c.Held || d.Founder(next.Disk)):
+		next.Disks, next.Starts = entry.nextDisks(), 0
+	case entry.Disks == 0 && (c.Held || d.Founder(next.Disk)):
 		next.Disks = 1
 	default:
-		if v := c.against(fact, holder); v != NameHeld {
+		if v := c.against(entry, holder); v != NameHeld {
 			return v, false
 		}
 		if next.Starts++; !mine {
-			next.Disks, next.Starts = fact.nextDisks(), 0
+			next.Disks, next.Starts = entry.nextDisks(), 0
 		}
 	}
 	d.AddNode(next)
@@ -80,24 +80,24 @@ func (d *Directory) Take(c Claim, holder Holder) (v Verdict, news bool) {
 //
 // A data directory that was replaced comes back by itself only in the place of its successor, as
 // when a volume was not mounted. Elsewhere it would take the name whenever the successor restarts.
-func (c Claim) against(fact Node, holder Holder) Verdict {
-	sameHost := fact.Host == c.Self.Host && fact.Port == c.Self.Port
-	replaced := c.Held && fact.Disk != c.Self.Disk
+func (c Claim) against(entry Node, holder Holder) Verdict {
+	sameHost := entry.Host == c.Self.Host && entry.Port == c.Self.Port
+	replaced := c.Held && entry.Disk != c.Self.Disk
 	switch {
-	case fact.Addr() == c.Self.Addr() || sameHost && !fact.IP.IsValid():
+	case entry.Addr() == c.Self.Addr() || sameHost && !entry.IP.IsValid():
 		return NameHeld // the process has the port, so the holder does not run
 	case c.Held && !c.Starting, replaced && !sameHost && !c.Reclaim:
 		return NameLost
 	case holder == HolderAnswers:
 		return NameInUse
-	case holder == HolderUnknown && !fact.Displaced:
+	case holder == HolderUnknown && !entry.Displaced:
 		return AskHolder
 	}
 	return NameHeld
 }
 
 // displace notes that the nodes which had the address of a running node do not have it any more.
-func (d *Directory) displace(self Node) (news bool) {
+func (d *Metadata) displace(self Node) (news bool) {
 	for i, n := range d.Nodes {
 		if n.Name != self.Name && !n.Displaced && n.Port == self.Port && n.shares(self) {
 			d.Nodes[i].Displaced, news = true, true
@@ -113,7 +113,7 @@ func (n Node) shares(running Node) bool {
 
 // Overlap returns a node on the same host that has another base port, and may need some of the same
 // ports for its replicas.
-func (d *Directory) Overlap(self Node) (Node, bool) {
+func (d *Metadata) Overlap(self Node) (Node, bool) {
 	i := slices.IndexFunc(d.Nodes, func(n Node) bool {
 		apart := max(n.Port, self.Port) - min(n.Port, self.Port)
 		return !n.Removed && !n.Displaced && n.shares(self) && apart > 0 && int(apart) <= max(int(d.Map.Shards)+len(d.Added), len(d.Plan.Slots))

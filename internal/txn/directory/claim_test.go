@@ -16,7 +16,7 @@ func at(disk uint64, host byte) Node {
 }
 
 // founded returns a directory in which the data directory 5 is node a, on host 1.
-func founded() Directory {
+func founded() Metadata {
 	nodes := []topology.Node{at(0, 1).Node(), {Name: "b", Host: "192.0.2.9", Port: 7000}}
 	d := New(&topology.Topology{Cluster: 1, Map: topology.NewMap(2), Nodes: nodes, Groups: topology.Place(nodes, 2, 1)})
 	d.Founding = 7
@@ -56,9 +56,9 @@ func wrongVerdict() string {
 		other := d.Clone()
 		got, _ := d.Take(c.claim, c.holder)
 		other.Merge(&d)
-		fact, _ := other.Node(c.claim.Self.Name)
-		if has := fact.Disk == c.claim.Self.Disk && fact.IP == c.claim.Self.IP; got != c.want || has != (got == NameHeld) {
-			return fmt.Sprintf("%s: verdict %d, want %d; other nodes have %+v", name, got, c.want, fact)
+		entry, _ := other.Node(c.claim.Self.Name)
+		if has := entry.Disk == c.claim.Self.Disk && entry.IP == c.claim.Self.IP; got != c.want || has != (got == NameHeld) {
+			return fmt.Sprintf("%s: verdict %d, want %d; other nodes have %+v", name, got, c.want, entry)
 		}
 	}
 	return ""
@@ -97,14 +97,14 @@ func TestTheTopologyStaysValidWhenAnAddressIsUsedAgain(t *testing.T) {
 
 // Whatever decodes can be merged, and merging it again changes nothing.
 func FuzzNews(f *testing.F) {
-	f.Add(wire.AppendValue(nil, &News{Disk: 5, Name: "a", Directory: founded()}))
+	f.Add(wire.AppendValue(nil, &News{Disk: 5, Name: "a", Metadata: founded()}))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		d, got := founded(), ReadNews(body)
-		got.Directory.Founding, got.Directory.Layout = d.Founding, d.Layout
-		d.Merge(&got.Directory)
+		got.Metadata.Founding, got.Metadata.Layout = d.Founding, d.Layout
+		d.Merge(&got.Metadata)
 		d.Topology()
-		file, err := Decode((&File{Directory: d}).Encode())
-		if err != nil || file.Directory.Digest() != d.Digest() || d.Merge(&got.Directory) {
+		file, err := Decode((&File{Metadata: d}).Encode())
+		if err != nil || file.Metadata.Digest() != d.Digest() || d.Merge(&got.Metadata) {
 			t.Errorf("%v: %+v", err, d)
 		}
 	})

@@ -23,9 +23,9 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// Directory is the set of facts about one founding of a cluster. The lists inside of a fact never
+// Metadata is the set of facts about one founding of a cluster. The lists inside of a fact never
 // change, so copies share them.
-type Directory struct {
+type Metadata struct {
 	// Founding is the founding number, or 0 if it is not known.
 	Founding uint64
 	// Layout is the digest of the layout with which the cluster was founded. It stays when members
@@ -34,7 +34,7 @@ type Directory struct {
 	// Founders are the IDs of the data directories with which the cluster was founded, in ascending
 	// order. Any other data directory replaces a lost one, or has joined.
 	Founders []uint64
-	// Shards are in ascending order of ID. A directory that is [Directory.Complete] has all.
+	// Shards are in ascending order of ID. A directory that is [Metadata.Complete] has all.
 	Shards []Shard
 	// Cluster and Map are those of the founding. Earlier versions lack them, and all that follows.
 	Cluster uint64
@@ -43,7 +43,7 @@ type Directory struct {
 	Nodes []Node
 	Plan  Plan
 	// Slots has the shards whose slots have changed, and Added those that came after the founding.
-	Slots slots.Facts
+	Slots slots.Entries
 	Added []Addition
 	// SlotsPlanned: a plan has named slots, so they may have moved even if no fact says so.
 	SlotsPlanned bool
@@ -51,8 +51,8 @@ type Directory struct {
 
 // New returns the directory of a cluster that is founded with a topology. It has no founding number
 // yet, and no name is taken.
-func New(top *topology.Topology) Directory {
-	d := Directory{Layout: top.Digest(), Cluster: top.Cluster, Map: top.Map}
+func New(top *topology.Topology) Metadata {
+	d := Metadata{Layout: top.Digest(), Cluster: top.Cluster, Map: top.Map}
 	for g, shard := range top.Groups {
 		d.Shards = append(d.Shards, Shard{ID: wire.ShardID(g), Members: slices.Clone(shard.Members)})
 	}
@@ -63,7 +63,7 @@ func New(top *topology.Topology) Directory {
 }
 
 // Complete reports whether the directory describes a cluster. That of an earlier version does not.
-func (d *Directory) Complete() bool {
+func (d *Metadata) Complete() bool {
 	if d.Cluster == 0 || d.Map.Shards == 0 || int64(len(d.Shards)) != int64(d.Map.Shards)+int64(len(d.Added)) {
 		return false
 	}
@@ -76,14 +76,14 @@ func (d *Directory) Complete() bool {
 }
 
 // Clone returns a copy that does not change with d.
-func (d *Directory) Clone() Directory {
+func (d *Metadata) Clone() Metadata {
 	c := *d
 	c.Founders, c.Shards, c.Nodes = slices.Clone(d.Founders), slices.Clone(d.Shards), slices.Clone(d.Nodes)
 	return c
 }
 
 // Topology returns the present layout. A removed node is part of it only while it is a member.
-func (d *Directory) Topology() topology.Topology {
+func (d *Metadata) Topology() topology.Topology {
 	top := topology.Topology{Cluster: d.Cluster, Map: d.Map}
 	if d.Resharded() {
 		top.Map = topology.Map{Version: topology.ReshardedVersion, Shards: uint32(len(d.Shards))}
@@ -109,13 +109,13 @@ func (d *Directory) Topology() topology.Topology {
 }
 
 // Founder reports whether the cluster was founded with a data directory.
-func (d *Directory) Founder(disk uint64) bool {
+func (d *Metadata) Founder(disk uint64) bool {
 	_, found := slices.BinarySearch(d.Founders, disk)
 	return found
 }
 
 // AddFounder adds a founder, and reports whether it is news. 0 is no data directory.
-func (d *Directory) AddFounder(disk uint64) bool {
+func (d *Metadata) AddFounder(disk uint64) bool {
 	i, found := slices.BinarySearch(d.Founders, disk)
 	if found || disk == 0 {
 		return false
@@ -126,7 +126,7 @@ func (d *Directory) AddFounder(disk uint64) bool {
 
 // Merge adds the facts of another directory, and reports whether any is news. It ignores the
 // directory of another founding, and all but the founders of another layout.
-func (d *Directory) Merge(other *Directory) (news bool) {
+func (d *Metadata) Merge(other *Metadata) (news bool) {
 	if other.Founding != d.Founding || d.Founding == 0 {
 		return false
 	}
@@ -158,13 +158,13 @@ func (d *Directory) Merge(other *Directory) (news bool) {
 //
 // A founder keeps its own. A shard of one replica serves at once, so the file of a single node
 // could otherwise prevail over all others.
-func (d *Directory) Supersedes(configured *Directory, disk uint64) bool {
+func (d *Metadata) Supersedes(configured *Metadata, disk uint64) bool {
 	return d.Founding == configured.Founding && d.Layout != configured.Layout && d.Complete() && d.Served() && !d.Founder(disk)
 }
 
 // Digest is the same for directories with the same facts. It is never 0. Until a plan names slots,
 // it is the digest of versions that know nothing of them.
-func (d *Directory) Digest() uint64 {
+func (d *Metadata) Digest() uint64 {
 	if p := &d.Plan; !d.SlotsPlanned && !d.Resharded() && len(p.Slots) == 0 {
 		return max(1, xxhash.Sum64(fmt.Appendf(nil, "{%v %v %v %v %v %v %v {%v %v %v %v}}",
 			d.Founding, d.Layout, d.Founders, d.Shards, d.Cluster, d.Map, d.Nodes, p.Counter, p.ID, p.Members, p.Drained)))
@@ -173,14 +173,14 @@ func (d *Directory) Digest() uint64 {
 }
 
 // Earlier returns the facts that a version without facts about nodes knows.
-func (d *Directory) Earlier() Directory {
+func (d *Metadata) Earlier() Metadata {
 	served := slices.DeleteFunc(slices.Clone(d.Shards), func(s Shard) bool { return !s.Served })
-	return Directory{Founding: d.Founding, Layout: d.Layout, Founders: d.Founders, Shards: served}
+	return Metadata{Founding: d.Founding, Layout: d.Layout, Founders: d.Founders, Shards: served}
 }
 
 // EarlierDigest is the digest that a version without facts about nodes computes.
-func (d *Directory) EarlierDigest() uint64 {
-	type fact struct {
+func (d *Metadata) EarlierDigest() uint64 {
+	type entry struct {
 		ID     wire.ShardID
 		Epoch  wire.Epoch
 		Served bool
@@ -188,10 +188,10 @@ func (d *Directory) EarlierDigest() uint64 {
 	earlier := struct {
 		Founding, Layout uint64
 		Founders         []uint64
-		Shards           []fact
-	}{d.Founding, d.Layout, append([]uint64{}, d.Founders...), []fact{}}
+		Shards           []entry
+	}{d.Founding, d.Layout, append([]uint64{}, d.Founders...), []entry{}}
 	for _, s := range d.Earlier().Shards {
-		earlier.Shards = append(earlier.Shards, fact{s.ID, s.Epoch, true})
+		earlier.Shards = append(earlier.Shards, entry{s.ID, s.Epoch, true})
 	}
 	return max(1, xxhash.Sum64(wire.AppendValue(nil, &earlier)))
 }
@@ -205,8 +205,8 @@ const MaxFileBytes = 16 << 20
 // File is what a node stores.
 type File struct {
 	// Disk is the ID of the node's data directory, a random number.
-	Disk      uint64
-	Directory Directory
+	Disk     uint64
+	Metadata Metadata
 	// Name is the name that the data directory has taken, if any. Earlier versions lack it.
 	Name string
 }

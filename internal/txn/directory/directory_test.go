@@ -8,12 +8,12 @@ import (
 	"testing"
 )
 
-func TestTheOrderOfFactsDoesNotMatter(t *testing.T) {
+func TestTheOrderOfEntriesDoesNotMatter(t *testing.T) {
 	abc, abd := []string{"a", "b", "c"}, []string{"a", "b", "d"}
 	moved := Node{Name: "a", Disks: 2, Disk: 3, Starts: 2, Host: "y", IP: netip.MustParseAddr("192.0.2.1")}
 	removed := Node{Name: "c", Disks: 1, Disk: 8, Starts: 5}.Removal()
 	plan := Plan{Counter: 2, ID: 1, Members: [][]string{abd}}
-	parts := []Directory{
+	parts := []Metadata{
 		{Founding: 7, Layout: 1, Founders: []uint64{5, 9}, Plan: Plan{Counter: 1, ID: 9, Drained: abc}},
 		{Founding: 7, Layout: 1, Founders: []uint64{2}, Shards: []Shard{{ID: 3, Served: true}}},
 		{Founding: 7, Layout: 1, Shards: []Shard{{0, 1<<16 + 1, true, abd}, {3, 0, false, abc}}},
@@ -26,13 +26,13 @@ func TestTheOrderOfFactsDoesNotMatter(t *testing.T) {
 		{Founding: 8, Layout: 1, Founders: []uint64{1}, Shards: []Shard{{0, 9 << 16, true, abc}}}, // of another founding
 		{Founding: 7, Layout: 2, Shards: []Shard{{1, 0, true, abc}}},                              // of another layout
 	}
-	want := Directory{
+	want := Metadata{
 		Founding: 7, Layout: 1, Founders: []uint64{2, 5, 9}, Shards: []Shard{{0, 1<<16 + 1, true, abd}, {3, 0, true, abc}},
 		Nodes: []Node{moved, {Name: "b", Host: "y"}, removed}, Plan: plan,
 	}
 	random := rand.New(rand.NewPCG(1, 1))
 	for range 50 {
-		d := Directory{Founding: 7, Layout: 1}
+		d := Metadata{Founding: 7, Layout: 1}
 		for _, i := range random.Perm(len(parts)) {
 			before := d.Digest()
 			if news := d.Merge(&parts[i]); news != (d.Digest() != before) {
@@ -49,9 +49,9 @@ func TestTheOrderOfFactsDoesNotMatter(t *testing.T) {
 const stored = "616e6f6465647231b4bf64012599ace29205940701920509919303ce00010000c3"
 
 func TestTheFileIsReadWholeOrNotAtAll(t *testing.T) {
-	want := File{Disk: 5, Directory: Directory{Founding: 7, Layout: 1, Founders: []uint64{5, 9}, Shards: []Shard{{ID: 3, Epoch: 1 << 16, Served: true}}}}
+	want := File{Disk: 5, Metadata: Metadata{Founding: 7, Layout: 1, Founders: []uint64{5, 9}, Shards: []Shard{{ID: 3, Epoch: 1 << 16, Served: true}}}}
 	full := want
-	full.Directory.Nodes = []Node{{Name: "a"}, {Name: "b", IP: netip.MustParseAddr("192.0.2.1")}}
+	full.Metadata.Nodes = []Node{{Name: "a"}, {Name: "b", IP: netip.MustParseAddr("192.0.2.1")}}
 	if got, err := Decode(full.Encode()); err != nil || !reflect.DeepEqual(got, full) {
 		t.Errorf("%v, %v", got, err)
 	}
@@ -79,20 +79,20 @@ func TestWhichLayoutAnEmptyDataDirectoryTakes(t *testing.T) {
 func wrongLayout() string {
 	const founder, other = 5, 6
 	for name, c := range map[string]struct {
-		change func(*Directory)
+		change func(*Metadata)
 		disk   uint64
 		want   bool
 	}{
-		"a replaced disk":       {func(*Directory) {}, other, true},
-		"a founder":             {func(*Directory) {}, founder, false},
-		"no shard has served":   {func(d *Directory) { d.Shards[0].Served = false }, other, false},
-		"another founding":      {func(d *Directory) { d.Founding++ }, other, false},
-		"the same layout":       {func(d *Directory) { d.Layout = 1 }, other, false},
-		"of an earlier version": {func(d *Directory) { *d = d.Earlier() }, other, false},
+		"a replaced disk":       {func(*Metadata) {}, other, true},
+		"a founder":             {func(*Metadata) {}, founder, false},
+		"no shard has served":   {func(d *Metadata) { d.Shards[0].Served = false }, other, false},
+		"another founding":      {func(d *Metadata) { d.Founding++ }, other, false},
+		"the same layout":       {func(d *Metadata) { d.Layout = 1 }, other, false},
+		"of an earlier version": {func(d *Metadata) { *d = d.Earlier() }, other, false},
 	} {
-		theirs := Directory{Founding: 7, Layout: 2, Founders: []uint64{founder}, Cluster: 1, Shards: []Shard{{0, 0, true, []string{"a"}}}}
+		theirs := Metadata{Founding: 7, Layout: 2, Founders: []uint64{founder}, Cluster: 1, Shards: []Shard{{0, 0, true, []string{"a"}}}}
 		theirs.Map.Shards = 1
-		if c.change(&theirs); theirs.Supersedes(&Directory{Founding: 7, Layout: 1}, c.disk) != c.want {
+		if c.change(&theirs); theirs.Supersedes(&Metadata{Founding: 7, Layout: 1}, c.disk) != c.want {
 			return name
 		}
 	}

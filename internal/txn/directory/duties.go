@@ -8,7 +8,7 @@ import (
 
 const (
 	// spreadTime is for how long a shard that has got the members of a plan moves its leader to the
-	// place that [Directory.Leaders] names. Later a leader stays where an election has put it.
+	// place that [Metadata.Leaders] names. Later a leader stays where an election has put it.
 	spreadTime = 10 * wire.Second
 	// copyPatience is for how long a learner without a source keeps the next one waiting.
 	copyPatience = 3 * wire.Second
@@ -73,7 +73,7 @@ type spreading struct {
 // while [Host.Busy].
 //
 // A node copies one shard at a time. A shard that cannot be copied does not hold up the others.
-func (h *Host) Duties(now wire.Time, d *Directory, replicas []Held) (duties []Duty) {
+func (h *Host) Duties(now wire.Time, d *Metadata, replicas []Held) (duties []Duty) {
 	h.followPlan(now, d)
 	held, copies := make([]*Held, len(d.Shards)), false
 	for i := range replicas {
@@ -110,7 +110,7 @@ func (h *Host) Duties(now wire.Time, d *Directory, replicas []Held) (duties []Du
 
 // followPlan begins the spreading of the shards that have got the members of the plan. A process
 // that starts after the end of all changes moves no leader.
-func (h *Host) followPlan(now wire.Time, d *Directory) {
+func (h *Host) followPlan(now wire.Time, d *Metadata) {
 	h.copying, h.failing = extend(h.copying, len(d.Shards)), extend(h.failing, len(d.Shards))
 	if plan := [2]uint64{d.Plan.Counter, d.Plan.ID}; plan != h.plan || h.spread == nil {
 		over := d.Plan.Counter == 0 || h.spread == nil && !d.Changing()
@@ -134,7 +134,7 @@ func extend[T any](list []T, n int) []T { return append(list, make([]T, max(0, n
 
 // Leader returns the member that is to lead a shard now, or nothing for any. Until the shard has
 // its wanted members the leader stays, because learners copy from it.
-func (h *Host) Leader(now wire.Time, d *Directory, id wire.ShardID) string {
+func (h *Host) Leader(now wire.Time, d *Metadata, id wire.ShardID) string {
 	if int64(id) >= int64(len(h.spread)) || h.plan != [2]uint64{d.Plan.Counter, d.Plan.ID} || now >= h.spread[id].until {
 		return ""
 	}
@@ -150,6 +150,6 @@ func (h *Host) Busy(now wire.Time) bool {
 }
 
 // Changing reports whether a shard lacks the members of the plan.
-func (d *Directory) Changing() bool {
+func (d *Metadata) Changing() bool {
 	return slices.ContainsFunc(d.Shards, func(s Shard) bool { return !SameMembers(s.Members, d.Wanted(s.ID)) })
 }

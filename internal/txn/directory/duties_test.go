@@ -13,8 +13,8 @@ import (
 
 // planned returns a directory whose shards have served with the same members, and are to get the
 // same wanted ones. Each letter is a name.
-func planned(shards int, members, wanted string) *Directory {
-	d := &Directory{}
+func planned(shards int, members, wanted string) *Metadata {
+	d := &Metadata{}
 	for g := range shards {
 		d.AddShard(Shard{ID: wire.ShardID(g), Served: true, Members: strings.Split(members, "")})
 	}
@@ -70,7 +70,7 @@ func TestDuties(t *testing.T) {
 
 func TestLeadersMoveOnlyAfterAChange(t *testing.T) {
 	h, now := Host{Name: "a"}, wire.Time(1)
-	check := func(when string, d *Directory, leader string, busy bool) {
+	check := func(when string, d *Metadata, leader string, busy bool) {
 		t.Helper()
 		if h.Duties(now, d, nil); h.Leader(now, d, 1) != leader || h.Busy(now) != busy {
 			t.Errorf("%s: the leader is %q, and busy is %v", when, h.Leader(now, d, 1), h.Busy(now))
@@ -91,7 +91,7 @@ func TestNodesAgreeOnLeadersWhenAStepEndsAfterACancel(t *testing.T) {
 	before.Plan.Members, after.Plan.Members = nil, nil
 	h, now := Host{Name: "b"}, wire.Time(1)
 	h.Duties(now, planned(2, "abc", ""), nil)
-	for _, d := range []*Directory{before, after} {
+	for _, d := range []*Metadata{before, after} {
 		h.Duties(now, d, nil)
 		for g, want := range d.Leaders() {
 			if got := h.Leader(now, d, wire.ShardID(g)); got != want {
@@ -115,7 +115,7 @@ func TestNoLeadersAreSpreadMoreEvenly(t *testing.T) {
 	}
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
-		var d Directory
+		var d Metadata
 		for g := range 1 + random.IntN(6) {
 			s := Shard{ID: wire.ShardID(g)}
 			for _, i := range random.Perm(5)[:1+2*random.IntN(2)] {

@@ -81,19 +81,19 @@ func compareBool(a, b bool) int {
 }
 
 // Node returns the fact about a name, which may be a removal.
-func (d *Directory) Node(name string) (Node, bool) {
+func (d *Metadata) Node(name string) (Node, bool) {
 	if i, found := d.findNode(name); found {
 		return d.Nodes[i], true
 	}
 	return Node{}, false
 }
 
-func (d *Directory) findNode(name string) (int, bool) {
+func (d *Metadata) findNode(name string) (int, bool) {
 	return slices.BinarySearchFunc(d.Nodes, name, func(n Node, name string) int { return strings.Compare(n.Name, name) })
 }
 
 // AddNode adds a fact, and reports whether it is news.
-func (d *Directory) AddNode(n Node) bool {
+func (d *Metadata) AddNode(n Node) bool {
 	i, found := d.findNode(n.Name)
 	switch {
 	case !found:
@@ -122,19 +122,19 @@ type Shard struct {
 func (s Shard) founding() bool { return uint16(s.Epoch) == 0 }
 
 // Shard returns the fact about a shard. It is zero if nothing is known.
-func (d *Directory) Shard(id wire.ShardID) Shard {
+func (d *Metadata) Shard(id wire.ShardID) Shard {
 	if i, found := d.findShard(id); found {
 		return d.Shards[i]
 	}
 	return Shard{}
 }
 
-func (d *Directory) findShard(id wire.ShardID) (int, bool) {
+func (d *Metadata) findShard(id wire.ShardID) (int, bool) {
 	return slices.BinarySearchFunc(d.Shards, id, func(s Shard, id wire.ShardID) int { return cmp.Compare(s.ID, id) })
 }
 
 // Live returns the facts about the shards that are not removed.
-func (d *Directory) Live() iter.Seq[Shard] {
+func (d *Metadata) Live() iter.Seq[Shard] {
 	return func(yield func(Shard) bool) {
 		for _, s := range d.Shards {
 			if !d.Slots.Removed(s.ID) && !yield(s) {
@@ -145,7 +145,7 @@ func (d *Directory) Live() iter.Seq[Shard] {
 }
 
 // Served reports whether some shard has served.
-func (d *Directory) Served() bool {
+func (d *Metadata) Served() bool {
 	return slices.ContainsFunc(d.Shards, func(s Shard) bool { return s.Served })
 }
 
@@ -156,7 +156,7 @@ func (d *Directory) Served() bool {
 // unless a member still has the data directory with which the cluster was founded, or the shard was
 // added. That member would remember it. Of several members whose directories are replaced, the last
 // one finds none.
-func (d *Directory) MayHaveServed(id wire.ShardID, disks []uint64) bool {
+func (d *Metadata) MayHaveServed(id wire.ShardID, disks []uint64) bool {
 	first := d.Founder
 	if i := slices.IndexFunc(d.Added, func(a Addition) bool { return a.ID == id }); i >= 0 {
 		first = func(disk uint64) bool { return disk != 0 && slices.Contains(d.Added[i].Disks, disk) }
@@ -165,7 +165,7 @@ func (d *Directory) MayHaveServed(id wire.ShardID, disks []uint64) bool {
 }
 
 // AddShard adds a fact, and reports whether it is news.
-func (d *Directory) AddShard(s Shard) bool {
+func (d *Metadata) AddShard(s Shard) bool {
 	i, found := d.findShard(s.ID)
 	if len(s.Members) == 0 && (!s.founding() || found && !d.Shards[i].founding()) {
 		return false
@@ -204,7 +204,7 @@ type Plan struct {
 
 // AddPlan adds a plan, and reports whether it is news. An earlier version passes a plan on without
 // its slots.
-func (d *Directory) AddPlan(p Plan) bool {
+func (d *Metadata) AddPlan(p Plan) bool {
 	if cmp.Or(cmp.Compare(p.Counter, d.Plan.Counter), cmp.Compare(p.ID, d.Plan.ID), cmp.Compare(len(p.Slots), len(d.Plan.Slots))) <= 0 {
 		return false
 	}
@@ -215,7 +215,7 @@ func (d *Directory) AddPlan(p Plan) bool {
 // Wanted returns the members that the plan gives to a shard, or else the present ones. A removed
 // shard wants no change. A single member counts only until the shard is added: that may happen by
 // an earlier plan, and no step leads to a single member.
-func (d *Directory) Wanted(id wire.ShardID) []string {
+func (d *Metadata) Wanted(id wire.ShardID) []string {
 	present := d.Shard(id).Members
 	if int64(id) < int64(len(d.Plan.Members)) && len(d.Plan.Members[id]) > min(len(present), 1) && !d.Slots.Removed(id) {
 		return d.Plan.Members[id]

@@ -6,7 +6,7 @@ import "slices"
 // leaders more evenly. The result depends only on the wanted members, so that all nodes agree on
 // it. Where it can, a shard gets the first of its list. It includes the shards that the plan has
 // yet to add. Those that do not stay get no name.
-func (d *Directory) Leaders() []string {
+func (d *Metadata) Leaders() []string {
 	l := leadership{members: d.finalMembers(), led: map[string][]int{}}
 	l.leaders = make([]string, len(l.members))
 	for g := range l.members {
@@ -17,7 +17,7 @@ func (d *Directory) Leaders() []string {
 
 // finalMembers returns the members of each shard when the plan is carried out, and the empty shards
 // are removed.
-func (d *Directory) finalMembers() [][]string {
+func (d *Metadata) finalMembers() [][]string {
 	members := make([][]string, max(len(d.Shards), len(d.Plan.Slots)))
 	for _, g := range d.Staying() {
 		members[g] = d.Wanted(g)

@@ -10,11 +10,11 @@ import "github.com/anodekv/anode/paxos/wire"
 type News struct {
 	// Disk is the ID of the sender's data directory.
 	Disk uint64
-	// EarlierDigest is [Directory.EarlierDigest] of the sender.
+	// EarlierDigest is [Metadata.EarlierDigest] of the sender.
 	EarlierDigest uint64
-	// Directory is whole if the receiver is known to have another digest. Otherwise it has the
+	// Metadata is whole if the receiver is known to have another digest. Otherwise it has the
 	// founding number, the layout, and the fact about the sender.
-	Directory Directory
+	Metadata Metadata
 	// Unnumbered: the sender has found a promise without a founding number, so the cluster is not
 	// new.
 	Unnumbered bool

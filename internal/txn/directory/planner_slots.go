@@ -12,7 +12,7 @@ import (
 // planSlots returns the wanted slots, by shard, with which n shards have equal shares. No other
 // such plan moves fewer slots. It adds a shard only if all that exist are in use. The plan that is
 // under way stays if it has n shards, so the same question gets the same answer.
-func (d *Directory) planSlots(n int) []slots.Set {
+func (d *Metadata) planSlots(n int) []slots.Set {
 	if len(d.Staying()) == n && d.plannedSlots().Count() == topology.Slots {
 		return d.Plan.Slots
 	}
@@ -39,14 +39,14 @@ func (d *Directory) planSlots(n int) []slots.Set {
 		plan[g] = plan[g].Union(free.First(share(i) - plan[g].Count()))
 		free = free.Minus(plan[g])
 	}
-	if len(d.Plan.Slots) == 0 && !(&Directory{Map: d.Map, Shards: d.Shards, Slots: d.Slots, Plan: Plan{Slots: plan}}).Resharding() {
-		return nil // see [Directory.SlotsPlanned]
+	if len(d.Plan.Slots) == 0 && !(&Metadata{Map: d.Map, Shards: d.Shards, Slots: d.Slots, Plan: Plan{Slots: plan}}).Resharding() {
+		return nil // see [Metadata.SlotsPlanned]
 	}
 	return plan
 }
 
 // plannedSlots returns the slots that the plan gives to some shard.
-func (d *Directory) plannedSlots() (all slots.Set) {
+func (d *Metadata) plannedSlots() (all slots.Set) {
 	for g := range d.Plan.Slots {
 		all = all.Union(d.WantedSlots(wire.ShardID(g)))
 	}
@@ -55,7 +55,7 @@ func (d *Directory) plannedSlots() (all slots.Set) {
 
 // FinalSlots returns the slots that each shard owns when the plan is carried out. It includes the
 // shards that the plan has yet to add.
-func (d *Directory) FinalSlots() []slots.Set {
+func (d *Metadata) FinalSlots() []slots.Set {
 	planned, final := d.plannedSlots(), make([]slots.Set, max(len(d.Shards), len(d.Plan.Slots)))
 	for g := range wire.ShardID(len(final)) {
 		final[g] = d.WantedSlots(g).Union(d.SlotsOf(g).Slots.Minus(planned))
@@ -65,7 +65,7 @@ func (d *Directory) FinalSlots() []slots.Set {
 
 // Staying returns the shards that the cluster has when the plan is carried out. The others are
 // removed, or will be when they have been empty for a while.
-func (d *Directory) Staying() (ids []wire.ShardID) {
+func (d *Metadata) Staying() (ids []wire.ShardID) {
 	for g, final := range d.FinalSlots() {
 		if g == 0 || len(final) > 0 || len(d.Plan.Slots) == 0 && !d.Resharded() {
 			ids = append(ids, wire.ShardID(g))
@@ -75,12 +75,12 @@ func (d *Directory) Staying() (ids []wire.ShardID) {
 }
 
 // Awaited returns the slots that the plan gives to a shard, and that it does not own yet.
-func (d *Directory) Awaited(id wire.ShardID) slots.Set {
+func (d *Metadata) Awaited(id wire.ShardID) slots.Set {
 	return d.WantedSlots(id).Minus(d.SlotsOf(id).Slots)
 }
 
 // Resharding reports whether slots have yet to move.
-func (d *Directory) Resharding() bool {
+func (d *Metadata) Resharding() bool {
 	for g := range d.Plan.Slots {
 		if len(d.Awaited(wire.ShardID(g))) > 0 {
 			return true

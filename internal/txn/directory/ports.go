@@ -7,7 +7,7 @@ import (
 
 // CheckPorts returns why the nodes have too few ports for the shards that the plan adds, or nil.
 // Any node may get a replica of any shard later.
-func (d *Directory) CheckPorts() error {
+func (d *Metadata) CheckPorts() error {
 	shards := len(d.Plan.Slots)
 	for _, n := range d.Nodes {
 		if n.Removed || n.Displaced || shards <= len(d.Shards) {

@@ -17,7 +17,7 @@ type Addition struct {
 }
 
 // NextAddition returns the shard that the plan adds next, if any.
-func (d *Directory) NextAddition() (Addition, bool) {
+func (d *Metadata) NextAddition() (Addition, bool) {
 	g := len(d.Shards)
 	if g >= len(d.Plan.Slots) || g >= len(d.Plan.Members) || len(d.Plan.Members[g]) == 0 {
 		return Addition{}, false
@@ -31,7 +31,7 @@ func (d *Directory) NextAddition() (Addition, bool) {
 }
 
 // AddAddition adds the next shard, and reports whether it is news. It ignores all other numbers.
-func (d *Directory) AddAddition(a Addition) bool {
+func (d *Metadata) AddAddition(a Addition) bool {
 	if !d.Complete() || int64(a.ID) != int64(len(d.Shards)) || !d.AddShard(Shard{ID: a.ID, Members: a.Members}) {
 		return false
 	}
@@ -41,7 +41,7 @@ func (d *Directory) AddAddition(a Addition) bool {
 
 // settleAddition decides between two additions of one number, so that all nodes agree, and reports
 // whether a has won. Shard 0 gives out a number twice only if it has lost its data.
-func (d *Directory) settleAddition(a Addition) bool {
+func (d *Metadata) settleAddition(a Addition) bool {
 	i := slices.IndexFunc(d.Added, func(known Addition) bool { return known.ID == a.ID })
 	if i < 0 || cmp.Or(slices.Compare(a.Members, d.Added[i].Members), slices.Compare(a.Disks, d.Added[i].Disks)) <= 0 {
 		return false
@@ -52,20 +52,20 @@ func (d *Directory) settleAddition(a Addition) bool {
 }
 
 // AddSlots adds facts, and reports whether any is news.
-func (d *Directory) AddSlots(facts ...slots.Fact) (news bool) {
-	d.Slots, news = d.Slots.With(facts...)
+func (d *Metadata) AddSlots(entries ...slots.Entry) (news bool) {
+	d.Slots, news = d.Slots.With(entries...)
 	return news
 }
 
 // SlotsOf returns the fact about the slots of a shard.
-func (d *Directory) SlotsOf(id wire.ShardID) slots.Fact { return d.Slots.Of(d.Map, id) }
+func (d *Metadata) SlotsOf(id wire.ShardID) slots.Entry { return d.Slots.Of(d.Map, id) }
 
 // SlotLayout returns the owners of all slots.
-func (d *Directory) SlotLayout() *slots.Layout { return slots.NewLayout(d.Map, len(d.Shards), d.Slots) }
+func (d *Metadata) SlotLayout() *slots.Layout { return slots.NewLayout(d.Map, len(d.Shards), d.Slots) }
 
 // WantedSlots returns the slots that the plan gives to a shard. Slots that it gives to none stay
 // where they are.
-func (d *Directory) WantedSlots(id wire.ShardID) slots.Set {
+func (d *Metadata) WantedSlots(id wire.ShardID) slots.Set {
 	if int64(id) >= int64(len(d.Plan.Slots)) || !d.Plan.Slots[id].Valid() || d.Slots.Removed(id) {
 		return nil
 	}
@@ -73,9 +73,9 @@ func (d *Directory) WantedSlots(id wire.ShardID) slots.Set {
 }
 
 // Resharded reports whether the founding map no longer describes the cluster.
-func (d *Directory) Resharded() bool { return len(d.Slots) > 0 || len(d.Added) > 0 }
+func (d *Metadata) Resharded() bool { return len(d.Slots) > 0 || len(d.Added) > 0 }
 
 // Unused reports whether a shard came after the founding, and has never had slots.
-func (d *Directory) Unused(id wire.ShardID) bool {
+func (d *Metadata) Unused(id wire.ShardID) bool {
 	return uint32(id) >= d.Map.Shards && d.SlotsOf(id).Version == 0
 }

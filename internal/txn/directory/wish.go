@@ -24,7 +24,7 @@ type Wish struct {
 // keeps all of it that does not contradict the wish.
 //
 // Only the shards that stay count for the balance of the nodes. The others move if they have to.
-func (d *Directory) NextPlan(w Wish) (Plan, error) {
+func (d *Metadata) NextPlan(w Wish) (Plan, error) {
 	if w.Shards < 0 || w.Shards > topology.Slots {
 		return Plan{}, fmt.Errorf("%d shards: choose 1 to %d", w.Shards, topology.Slots)
 	}
@@ -60,7 +60,7 @@ func (d *Directory) NextPlan(w Wish) (Plan, error) {
 }
 
 // planMembers chooses the members of some shards, and sets their entries in a list by shard.
-func (d *Directory) planMembers(w Wish, ids []wire.ShardID, into [][]string) error {
+func (d *Metadata) planMembers(w Wish, ids []wire.ShardID, into [][]string) error {
 	p := Planner{Replicas: w.Replicas, Even: w.Even}
 	for _, n := range d.Nodes {
 		if !n.Removed && !slices.Contains(w.Drained, n.Name) {

@@ -15,7 +15,7 @@ import (
 
 // foundedOn returns the directory of a cluster whose nodes are named a, b, c and so on, with the
 // disks 1, 2, 3.
-func foundedOn(nodes, shards, replicas int) *Directory {
+func foundedOn(nodes, shards, replicas int) *Metadata {
 	top := topology.Topology{Cluster: 1, Map: topology.NewMap(uint32(shards))}
 	for i := range nodes {
 		top.Nodes = append(top.Nodes, topology.Node{Name: string(rune('a' + i))})
@@ -30,7 +30,7 @@ func foundedOn(nodes, shards, replicas int) *Directory {
 	return &d
 }
 
-func (d *Directory) wish(w Wish) {
+func (d *Metadata) wish(w Wish) {
 	p, err := d.NextPlan(w)
 	if err != nil {
 		panic(err)
@@ -41,7 +41,7 @@ func (d *Directory) wish(w Wish) {
 
 // carryOut adds the planned shards, gives the wanted slots to those below a number, and returns how
 // many slots have moved.
-func (d *Directory) carryOut(below wire.ShardID) (moved int) {
+func (d *Metadata) carryOut(below wire.ShardID) (moved int) {
 	for a, ok := d.NextAddition(); ok; a, ok = d.NextAddition() {
 		d.AddAddition(a)
 	}
@@ -87,7 +87,7 @@ func TestPlansOfSlotsAreEvenAndStable(t *testing.T) {
 			}
 			for s := range d.Live() {
 				if f := d.SlotsOf(s.ID); f.Slots == nil && !slices.Contains(d.Staying(), s.ID) && r.IntN(2) == 0 {
-					d.AddSlots(slots.Fact{Shard: s.ID, Version: f.Version + 1, Removed: true})
+					d.AddSlots(slots.Entry{Shard: s.ID, Version: f.Version + 1, Removed: true})
 				}
 			}
 		}
@@ -182,7 +182,7 @@ func TestDutiesFollowShards(t *testing.T) {
 	check(nil)
 	d.carryOut(0)
 	check([]Duty{{1, Run}})
-	d.AddSlots(slots.Fact{Shard: 1, Version: 1, Removed: true})
+	d.AddSlots(slots.Entry{Shard: 1, Version: 1, Removed: true})
 	check([]Duty{{1, Delete}}, Held{Shard: 1, Ready: true})
 	check([]Duty{{1, Delete}}, Held{Shard: 1, Stopped: true})
 	check(nil)

@@ -13,7 +13,7 @@ import (
 // Ownership is what the log of a shard says about slots. Its lists are replaced and never changed,
 // so a snapshot can share them.
 type Ownership struct {
-	// Version, Slots, Changed and Removed are those of [slots.Fact].
+	// Version, Slots, Changed and Removed are those of [slots.Entry].
 	Version wire.Op
 	Slots   slots.Set
 	Changed txn.Timestamp
@@ -100,9 +100,9 @@ func (o *Ownership) Remember(p Peer) {
 	}
 }
 
-// Fact returns what the shard publishes.
-func (o *Ownership) Fact(self wire.ShardID) slots.Fact {
-	f := slots.Fact{Shard: self, Version: o.Version, Slots: o.Slots, Changed: int64(o.Changed), Removed: o.Removed}
+// Entry returns what the shard publishes.
+func (o *Ownership) Entry(self wire.ShardID) slots.Entry {
+	f := slots.Entry{Shard: self, Version: o.Version, Slots: o.Slots, Changed: int64(o.Changed), Removed: o.Removed}
 	for _, p := range o.Peers {
 		if p.Taken != 0 {
 			f.Sources = append(f.Sources, slots.Source{Shard: p.Shard, Version: p.Taken})

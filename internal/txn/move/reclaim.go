@@ -11,7 +11,7 @@ import (
 
 // Claim is what a shard says about its slots when one has lost data.
 type Claim struct {
-	Fact slots.Fact
+	Entry slots.Entry
 	// Out is its move, if that is released.
 	Out Outgoing
 	// Unsure: it has lost data, too, so this describes an old copy. HasKeys: the copy is not empty.
@@ -25,7 +25,7 @@ type Claim struct {
 
 // Same reports whether no slot can have come or gone between two claims of a shard.
 func (c *Claim) Same(later *Claim) bool {
-	return c.Fact.Version == later.Fact.Version && c.Out.Released == later.Out.Released &&
+	return c.Entry.Version == later.Entry.Version && c.Out.Released == later.Out.Released &&
 		c.Unsure == later.Unsure && c.Op.Generation() == later.Op.Generation()
 }
 
@@ -37,20 +37,20 @@ type Claims []Claim
 func (all Claims) taken(source *Claim) bool {
 	m, target := &source.Out, &all[source.Out.Target]
 	later := func(c Claim) bool {
-		return c.Fact.Slots.Overlaps(m.Slots) && (!c.Unsure || txn.Timestamp(c.Fact.Changed) > m.Time) ||
+		return c.Entry.Slots.Overlaps(m.Slots) && (!c.Unsure || txn.Timestamp(c.Entry.Changed) > m.Time) ||
 			c.Out.Slots.Overlaps(m.Slots) && c.Out.Time > m.Time
 	}
-	return target.Fact.Took(source.Fact.Shard, m.Number) || target.Unsure && slices.ContainsFunc(all, later)
+	return target.Entry.Took(source.Entry.Shard, m.Number) || target.Unsure && slices.ContainsFunc(all, later)
 }
 
 // Decide returns the slots of an unsure shard. No shard with a lower number may be unsure. last
 // returns the latest fact about a shard that the directory has.
-func (all Claims) Decide(self wire.ShardID, last func(wire.ShardID) slots.Fact) Own {
+func (all Claims) Decide(self wire.ShardID, last func(wire.ShardID) slots.Entry) Own {
 	own := Own{Slots: slots.All()}
 	var unsure []*Claim
 	for i := range all {
 		c := &all[i]
-		peer := Peer{Shard: c.Fact.Shard, Fence: c.Op}
+		peer := Peer{Shard: c.Entry.Shard, Fence: c.Op}
 		switch {
 		case c.Unsure || c.Out.Released == 0:
 		case !all.taken(c):
@@ -58,13 +58,13 @@ func (all Claims) Decide(self wire.ShardID, last func(wire.ShardID) slots.Fact) 
 		case c.Out.Target == self:
 			peer.Taken = c.Out.Released
 		}
-		if c.Fact.Shard != self {
+		if c.Entry.Shard != self {
 			own.Peers = append(own.Peers, peer)
 		}
 		if own.Clock = max(own.Clock, c.Clock); c.Unsure {
 			unsure = append(unsure, c)
 		} else {
-			own.Slots = own.Slots.Minus(c.Fact.Slots)
+			own.Slots = own.Slots.Minus(c.Entry.Slots)
 		}
 	}
 	if len(unsure) > 1 {
@@ -76,7 +76,7 @@ func (all Claims) Decide(self wire.ShardID, last func(wire.ShardID) slots.Fact) 
 // share divides free slots among unsure shards, and returns the part of one. A slot goes to the
 // copy that had it last, or else where the directory has it. The shard that decides last gets the
 // rest.
-func share(free slots.Set, self wire.ShardID, unsure []*Claim, last func(wire.ShardID) slots.Fact) (own slots.Set) {
+func share(free slots.Set, self wire.ShardID, unsure []*Claim, last func(wire.ShardID) slots.Entry) (own slots.Set) {
 	type wish struct {
 		shard wire.ShardID
 		slots slots.Set
@@ -84,9 +84,9 @@ func share(free slots.Set, self wire.ShardID, unsure []*Claim, last func(wire.Sh
 	}
 	var owned, others []wish
 	for _, c := range unsure {
-		g := c.Fact.Shard
-		if c.HasKeys || c.Fact.Version != 0 {
-			owned = append(owned, wish{g, c.Fact.Slots, c.Fact.Changed})
+		g := c.Entry.Shard
+		if c.HasKeys || c.Entry.Version != 0 {
+			owned = append(owned, wish{g, c.Entry.Slots, c.Entry.Changed})
 		}
 		others = append(others, wish{g, c.Out.Slots, int64(c.Out.Time)}, wish{g, last(g).Slots, -1})
 	}

@@ -26,8 +26,8 @@ const (
 
 // Config has the settings of the same names in the configuration of the leader.
 type Config struct {
-	Directory                 func() *directory.Directory
-	Publish                   func(update func(*directory.Directory) (news bool))
+	Metadata                  func() *directory.Metadata
+	Publish                   func(update func(*directory.Metadata) (news bool))
 	Rand                      *rand.Rand
 	MoveBytes, BatchBytes     int64
 	Retention, SessionTimeout wire.Duration
@@ -75,13 +75,13 @@ type term struct {
 // Reset begins a term, in which the replica leads or not. The counts remain.
 func (m *Mover) Reset(shard *duty.Shard, locks *recovery.Recovery, cfg Config, leads bool) {
 	cfg.BatchBytes = cmp.Or(cfg.BatchBytes, defaultBatchBytes)
-	t := &term{Shard: shard, cfg: cfg, enabled: leads && cfg.Directory != nil}
+	t := &term{Shard: shard, cfg: cfg, enabled: leads && cfg.Metadata != nil}
 	*m = Mover{
 		term: t, source: source{term: t, holder: locks.Holder, counts: m.source.counts},
 		target: target{term: t, purger: &m.purger, reclaim: &m.reclaim}, purger: purger{term: t}, reclaim: reclaim{term: t},
 	}
 	if m.enabled {
-		m.reclaim.check(cfg.Directory())
+		m.reclaim.check(cfg.Metadata())
 	}
 }
 
@@ -94,7 +94,7 @@ func (m *Mover) Due(now wire.Time) (due, look bool) {
 }
 
 // Tick does what is due.
-func (m *Mover) Tick(at Moment, d *directory.Directory) duty.List {
+func (m *Mover) Tick(at Moment, d *directory.Metadata) duty.List {
 	m.at = at
 	m.reclaim.check(d)
 	look := m.at.Now >= m.lookAt
@@ -174,21 +174,21 @@ func (t *term) onDisk(op wire.Op) bool {
 }
 
 // publish tells the node what its directory lacks.
-func (m *Mover) publish(d *directory.Directory) {
+func (m *Mover) publish(d *directory.Metadata) {
 	o := m.State.Ownership()
 	if o.Version > d.SlotsOf(m.State.Shard()).Version && m.onDisk(o.Version) {
-		fact := o.Fact(m.State.Shard())
-		m.cfg.Publish(func(d *directory.Directory) bool { return d.AddSlots(fact) })
+		entry := o.Entry(m.State.Shard())
+		m.cfg.Publish(func(d *directory.Metadata) bool { return d.AddSlots(entry) })
 	}
 	for _, a := range o.Added {
 		if int(a.ID) >= len(d.Shards) && m.onDisk(o.AddedAt) {
-			m.cfg.Publish(func(d *directory.Directory) bool { return d.AddAddition(a) })
+			m.cfg.Publish(func(d *directory.Metadata) bool { return d.AddAddition(a) })
 		}
 	}
 }
 
 // addOrRetire lets shard 0 add the shards of the plan, and any other one remove itself.
-func (m *Mover) addOrRetire(d *directory.Directory) {
+func (m *Mover) addOrRetire(d *directory.Metadata) {
 	o := m.State.Ownership()
 	switch self := m.State.Shard(); {
 	case self == 0:

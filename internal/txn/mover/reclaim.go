@@ -41,7 +41,7 @@ func (r *surveyRound) awaited() int {
 
 // check finds out whether the shard knows its slots. It does not if an earlier generation has
 // published a later version, which a node with an old directory may learn late.
-func (c *reclaim) check(d *directory.Directory) {
+func (c *reclaim) check(d *directory.Metadata) {
 	state, o := c.State, c.State.Ownership()
 	published := d.SlotsOf(state.Shard()).Version
 	c.doubts = !o.Removed && (o.Generation < state.Generation() || published > o.Version && published.Generation() < state.Generation())
@@ -51,23 +51,23 @@ func (c *reclaim) check(d *directory.Directory) {
 }
 
 // tick ends a complete round, and begins the next one or logs the result.
-func (c *reclaim) tick(d *directory.Directory) {
+func (c *reclaim) tick(d *directory.Metadata) {
 	o, r := c.State.Ownership(), &c.round
 	if !c.closed {
-		c.propose(wire.KindOwn, move.OwnBody.Append(nil, &move.Own{Unchanged: true}), func() { c.check(c.cfg.Directory()) })
+		c.propose(wire.KindOwn, move.OwnBody.Append(nil, &move.Own{Unchanged: true}), func() { c.check(c.cfg.Metadata()) })
 		return
 	}
 	for g, q := range r.requests {
-		if fact := d.SlotsOf(wire.ShardID(g)); q != nil && fact.Removed {
+		if entry := d.SlotsOf(wire.ShardID(g)); q != nil && entry.Removed {
 			c.Others.Stop(q)
-			r.claims[g], r.requests[g] = move.Claim{Fact: fact}, nil
+			r.claims[g], r.requests[g] = move.Claim{Entry: entry}, nil
 		}
 	}
 	switch {
 	case r.awaited() >= 0:
 	case c.agree():
 		own := r.claims.Decide(c.State.Shard(), d.SlotsOf)
-		own.Version, own.Surveys = r.claims[c.State.Shard()].Fact.Version, c.before.surveys
+		own.Version, own.Surveys = r.claims[c.State.Shard()].Entry.Version, c.before.surveys
 		c.round, c.before = surveyRound{}, surveyRound{}
 		c.propose(wire.KindOwn, move.OwnBody.Append(nil, &own), c.wake)
 	default:
@@ -76,7 +76,7 @@ func (c *reclaim) tick(d *directory.Directory) {
 	}
 }
 
-func (c *reclaim) ask(d *directory.Directory) {
+func (c *reclaim) ask(d *directory.Metadata) {
 	r := &c.round
 	if c.fence == 0 {
 		c.fence = c.State.Applied()
@@ -108,11 +108,11 @@ func (c *reclaim) agree() bool {
 }
 
 // claim describes the applied state.
-func (c *reclaim) claim(d *directory.Directory) move.Claim {
+func (c *reclaim) claim(d *directory.Metadata) move.Claim {
 	state, o := c.State, c.State.Ownership()
 	c.check(d)
 	claim := move.Claim{
-		Fact: o.Fact(state.Shard()), Unsure: c.doubts, HasKeys: state.Store().Stats().Keys > 0,
+		Entry: o.Entry(state.Shard()), Unsure: c.doubts, HasKeys: state.Store().Stats().Keys > 0,
 		Op: state.Applied(), Clock: state.Clock(), Shards: uint32(len(d.Shards)),
 	}
 	if o.Out.Released != 0 {
@@ -141,7 +141,7 @@ func (c *reclaim) answer(from wire.Addr, asker wire.ShardID, body []byte, unable
 		return true
 	}
 	c.proposeThen(wire.KindSurvey, body, true, func() {
-		reply.Claim = c.claim(c.cfg.Directory())
+		reply.Claim = c.claim(c.cfg.Metadata())
 		c.reply(duty.ReplyFromDisk, from, wire.KindSurveyReply, move.SurveyReplyBody.Append(nil, &reply))
 	})
 	return true

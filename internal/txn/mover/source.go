@@ -75,7 +75,7 @@ func (s *source) stop() {
 }
 
 // tick takes the next step. No command about slots is in flight.
-func (s *source) tick(d *directory.Directory) {
+func (s *source) tick(d *directory.Metadata) {
 	a, out := &s.attempt, &s.State.Ownership().Out
 	switch {
 	case out.Number == 0:
@@ -102,7 +102,7 @@ func (s *source) tick(d *directory.Directory) {
 
 // begin offers slots to the next shard that is to get some and can take them. A change of members
 // comes first, because a new leader would begin the copy again.
-func (s *source) begin(d *directory.Directory) {
+func (s *source) begin(d *directory.Metadata) {
 	self := s.State.Shard()
 	ready := func(g wire.ShardID) bool {
 		return d.Shard(g).Served && directory.SameMembers(d.Shard(g).Members, d.Wanted(g))
@@ -318,7 +318,7 @@ func (s *source) finish(out *move.Outgoing, op wire.Op, time txn.Timestamp) {
 }
 
 // targetRemoved ends a released move whose target cannot be asked any more.
-func (s *source) targetRemoved(out *move.Outgoing, target slots.Fact) {
+func (s *source) targetRemoved(out *move.Outgoing, target slots.Entry) {
 	if target.Took(s.State.Shard(), out.Number) {
 		s.finish(out, math.MaxUint64, txn.Timestamp(target.Changed))
 		return

@@ -18,7 +18,7 @@ func callsStayInTheirLayout() {
 
 func movingKeysDelayOnlyTheirCallers() {
 	c, p := start()
-	p.SetLayout(c.now, slots.NewLayout(c.keys, testShards, slots.Facts{{Shard: 1, Version: 7}}))
+	p.SetLayout(c.now, slots.NewLayout(c.keys, testShards, slots.Entries{{Shard: 1, Version: 7}}))
 	moving := []uint64{p.put("v", c.key(1, "a")), p.read(true, c.key(1, "b"))}
 	put, read := p.put("v", c.key(0, "c")), p.read(true, c.key(0, "d"))
 	p.settle()

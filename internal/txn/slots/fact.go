@@ -8,9 +8,9 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// Fact says which slots a shard owns. Its leader publishes it when it is on the disks of the shard.
-// It is encoded as an array. New fields go at the end.
-type Fact struct {
+// Entry says which slots a shard owns. Its leader publishes it when it is on the disks of the
+// shard. It is encoded as an array. New fields go at the end.
+type Entry struct {
 	Shard wire.ShardID `json:"Shard"`
 	// Version is the ownership version: the op that last changed the slots, or 0.
 	Version wire.Op `json:"Version"`
@@ -31,35 +31,35 @@ type Source struct {
 
 // Took reports whether the shard has taken the slots of a move, which is named by its source and
 // its number.
-func (f *Fact) Took(source wire.ShardID, move wire.Op) bool {
+func (f *Entry) Took(source wire.ShardID, move wire.Op) bool {
 	return slices.ContainsFunc(f.Sources, func(s Source) bool { return s.Shard == source && s.Version >= move })
 }
 
 // Facts are in ascending order of shard. A shard without a fact has version 0. No function changes
 // the list, so copies share it.
-type Facts []Fact
+type Entries []Entry
 
-func (all Facts) search(g wire.ShardID) (int, bool) {
-	return slices.BinarySearchFunc(all, g, func(f Fact, g wire.ShardID) int { return cmp.Compare(f.Shard, g) })
+func (all Entries) search(g wire.ShardID) (int, bool) {
+	return slices.BinarySearchFunc(all, g, func(f Entry, g wire.ShardID) int { return cmp.Compare(f.Shard, g) })
 }
 
 // Of returns the fact about a shard of a cluster that was founded with a map.
-func (all Facts) Of(founding topology.Map, g wire.ShardID) Fact {
+func (all Entries) Of(founding topology.Map, g wire.ShardID) Entry {
 	if i, found := all.search(g); found {
 		return all[i]
 	}
-	return Fact{Shard: g, Slots: AtFounding(founding, g)}
+	return Entry{Shard: g, Slots: AtFounding(founding, g)}
 }
 
 // Removed reports whether a shard is removed.
-func (all Facts) Removed(g wire.ShardID) bool {
+func (all Entries) Removed(g wire.ShardID) bool {
 	i, found := all.search(g)
 	return found && all[i].Removed
 }
 
 // With returns what is known after further facts, and whether any of them is news. A removal wins
 // over all other facts, and otherwise the higher version.
-func (all Facts) With(more ...Fact) (_ Facts, news bool) {
+func (all Entries) With(more ...Entry) (_ Entries, news bool) {
 	for _, f := range more {
 		i, found := all.search(f.Shard)
 		switch {

@@ -28,8 +28,8 @@ func OfKeys(keys []string) Set {
 // Kept reports whether some slots have stayed with their owners ever since an earlier layout. If an
 // owner has taken any slots meanwhile, these may have left and returned.
 func (l *Layout) Kept(since *Layout, of Set) bool {
-	return l == since || !slices.ContainsFunc(since.facts, func(was Fact) bool {
-		had, now := was.Slots.Intersect(of), l.Fact(was.Shard)
+	return l == since || !slices.ContainsFunc(since.entries, func(was Entry) bool {
+		had, now := was.Slots.Intersect(of), l.Entry(was.Shard)
 		return len(had) > 0 && (len(had.Minus(now.Slots.Intersect(l.owned))) > 0 || !slices.Equal(was.Sources, now.Sources))
 	})
 }
@@ -39,11 +39,11 @@ func (l *Layout) Kept(since *Layout, of Set) bool {
 func (l *Layout) KeptKey(since *Layout, key []byte, found bool) bool {
 	was, _ := since.Of(key)
 	now, known := l.Of(key)
-	return known && now == was && (found || slices.Equal(since.Fact(was).Sources, l.Fact(now).Sources))
+	return known && now == was && (found || slices.Equal(since.Entry(was).Sources, l.Entry(now).Sources))
 }
 
 // ChangedSince reports whether any slot may have had another owner at a positive commit time, or
 // later.
 func (l *Layout) ChangedSince(time int64) bool {
-	return l.owners != nil && slices.ContainsFunc(l.facts, func(f Fact) bool { return f.Changed >= time })
+	return l.owners != nil && slices.ContainsFunc(l.entries, func(f Entry) bool { return f.Changed >= time })
 }

@@ -23,27 +23,27 @@ const nobody = math.MaxUint16
 // may use it. It can be outdated, so each request names [Layout.Version] of its shard.
 type Layout struct {
 	founding topology.Map
-	facts    []Fact   // by shard
+	entries  []Entry  // by shard
 	owners   []uint16 // by slot; nil while the founding map holds
 	owned    Set      // the slots with exactly one owner
 }
 
 // NewLayout returns the layout of a cluster that has had so many shards, removed ones included.
-func NewLayout(founding topology.Map, shards int, known Facts) *Layout {
+func NewLayout(founding topology.Map, shards int, known Entries) *Layout {
 	l := &Layout{founding: founding, owned: All()}
 	for g := range wire.ShardID(max(shards, int(founding.Shards))) {
-		l.facts = append(l.facts, known.Of(founding, g))
+		l.entries = append(l.entries, known.Of(founding, g))
 	}
 	if len(known) == 0 {
 		return l
 	}
 	var named, twice Set
-	for _, f := range l.facts {
+	for _, f := range l.entries {
 		twice = twice.Union(named.Intersect(f.Slots))
 		named = named.Union(f.Slots)
 	}
 	l.owned, l.owners = named.Minus(twice), slices.Repeat([]uint16{nobody}, topology.Slots)
-	for _, f := range l.facts {
+	for _, f := range l.entries {
 		for _, r := range f.Slots.Minus(twice) {
 			for slot := r.From; slot < r.To; slot++ {
 				l.owners[slot] = uint16(f.Shard)
@@ -57,22 +57,22 @@ func NewLayout(founding topology.Map, shards int, known Facts) *Layout {
 func (l *Layout) Founding() topology.Map { return l.founding }
 
 // Shards returns a number above that of every shard.
-func (l *Layout) Shards() int { return len(l.facts) }
+func (l *Layout) Shards() int { return len(l.entries) }
 
-// Fact returns the fact about a shard.
-func (l *Layout) Fact(g wire.ShardID) Fact {
-	if int64(g) >= int64(len(l.facts)) {
-		return Fact{Shard: g}
+// Entry returns the fact about a shard.
+func (l *Layout) Entry(g wire.ShardID) Entry {
+	if int64(g) >= int64(len(l.entries)) {
+		return Entry{Shard: g}
 	}
-	return l.facts[g]
+	return l.entries[g]
 }
 
 // Version returns the ownership version of a shard.
 func (l *Layout) Version(g wire.ShardID) wire.Op {
-	if int64(g) >= int64(len(l.facts)) {
+	if int64(g) >= int64(len(l.entries)) {
 		return 0
 	}
-	return l.facts[g].Version
+	return l.entries[g].Version
 }
 
 // Of returns the owner of a key. It returns false if that is not known, because the key moves.
@@ -99,8 +99,8 @@ func (l *Layout) OwnersSince(of Set, time int64) (shards []wire.ShardID, err err
 	if len(of.Minus(l.owned)) > 0 {
 		return nil, ErrMoving
 	}
-	moved := slices.ContainsFunc(l.facts, func(f Fact) bool { return f.Changed >= time && f.Slots.Overlaps(of) })
-	for _, f := range l.facts {
+	moved := slices.ContainsFunc(l.entries, func(f Entry) bool { return f.Changed >= time && f.Slots.Overlaps(of) })
+	for _, f := range l.entries {
 		switch former := moved && f.Changed >= time; {
 		case former && l.lacksSource(f):
 			return nil, ErrMoving
@@ -115,6 +115,6 @@ func (l *Layout) OwnersSince(of Set, time int64) (shards []wire.ShardID, err err
 
 // lacksSource reports whether a shard has taken slots by a move of which the source's fact knows
 // nothing. If slots have left a shard and returned, nothing else shows where they have been.
-func (l *Layout) lacksSource(f Fact) bool {
+func (l *Layout) lacksSource(f Entry) bool {
 	return slices.ContainsFunc(f.Sources, func(s Source) bool { return l.Version(s.Shard) < s.Version })
 }

@@ -46,28 +46,28 @@ func TestTheFoundingSlotsAreThoseOfTheMap(t *testing.T) {
 
 func TestOwnersOfSlotsThatLeaveAndReturn(t *testing.T) {
 	x := Between(0, 1)
-	released := Fact{Shard: 0, Version: 5, Slots: All().Minus(x), Changed: 100}
-	taken := Fact{Shard: 1, Version: 7, Slots: x, Changed: 100, Sources: []Source{{0, 5}}}
-	left := Fact{Shard: 1, Version: 9, Changed: 200, Sources: taken.Sources}
-	back := Fact{Shard: 0, Version: 8, Slots: All(), Changed: 200, Sources: []Source{{1, 9}}}
-	removed := Fact{Shard: 1, Version: 12, Changed: 200, Removed: true}
+	released := Entry{Shard: 0, Version: 5, Slots: All().Minus(x), Changed: 100}
+	taken := Entry{Shard: 1, Version: 7, Slots: x, Changed: 100, Sources: []Source{{0, 5}}}
+	left := Entry{Shard: 1, Version: 9, Changed: 200, Sources: taken.Sources}
+	back := Entry{Shard: 0, Version: 8, Slots: All(), Changed: 200, Sources: []Source{{1, 9}}}
+	removed := Entry{Shard: 1, Version: 12, Changed: 200, Removed: true}
 	for _, c := range []struct {
-		name  string
-		facts []Fact
-		time  int64
-		want  []wire.ShardID
-		err   error
+		name    string
+		entries []Entry
+		time    int64
+		want    []wire.ShardID
+		err     error
 	}{
-		{"no owner", []Fact{released}, 101, nil, ErrMoving},
-		{"two owners", []Fact{taken}, 101, nil, ErrMoving},
-		{"at the border", []Fact{released, taken}, 100, []wire.ShardID{0, 1}, nil},
-		{"after it", []Fact{released, taken}, 101, []wire.ShardID{1}, nil},
-		{"the way back is not known", []Fact{back}, 150, nil, ErrMoving},
-		{"old facts come late", []Fact{back, left, released, taken}, 150, []wire.ShardID{0, 1}, nil},
-		{"removed since", []Fact{back, removed}, 150, []wire.ShardID{0}, ErrRemoved},
-		{"removed before", []Fact{back, removed}, 201, []wire.ShardID{0}, nil},
+		{"no owner", []Entry{released}, 101, nil, ErrMoving},
+		{"two owners", []Entry{taken}, 101, nil, ErrMoving},
+		{"at the border", []Entry{released, taken}, 100, []wire.ShardID{0, 1}, nil},
+		{"after it", []Entry{released, taken}, 101, []wire.ShardID{1}, nil},
+		{"the way back is not known", []Entry{back}, 150, nil, ErrMoving},
+		{"old facts come late", []Entry{back, left, released, taken}, 150, []wire.ShardID{0, 1}, nil},
+		{"removed since", []Entry{back, removed}, 150, []wire.ShardID{0}, ErrRemoved},
+		{"removed before", []Entry{back, removed}, 201, []wire.ShardID{0}, nil},
 	} {
-		known, _ := Facts{}.With(c.facts...)
+		known, _ := Entries{}.With(c.entries...)
 		got, err := NewLayout(topology.NewMap(1), 2, known).OwnersSince(x, c.time)
 		if !slices.Equal(got, c.want) || !errors.Is(err, c.err) {
 			t.Errorf("%s: %v, %v; want %v, %v", c.name, got, err, c.want, c.err)

@@ -31,7 +31,7 @@ type Config struct {
 	// Replicas returns the present number of replicas of a shard.
 	Replicas func(wire.ShardID) int
 	// Epoch returns the epoch of those replicas. An owner that follows changes of the members sets
-	// it, obeys [Ready.AskDirectory], and calls [Coordinator.Saw] and [Coordinator.Relocate].
+	// it, obeys [Ready.AskMetadata], and calls [Coordinator.Saw] and [Coordinator.Relocate].
 	Epoch func(wire.ShardID) wire.Epoch
 	Rand  *rand.Rand
 	// Proof is a proof of the client's address from a server; 0 is none.
@@ -273,7 +273,7 @@ func (c *Coordinator) NextDeadline() (wire.Time, bool) {
 
 // HasReady reports whether [Coordinator.Ready] would return anything.
 func (c *Coordinator) HasReady() bool {
-	return len(c.ready.Send) > 0 || len(c.ready.Done) > 0 || c.moves.ask || c.sender.WantsDirectory()
+	return len(c.ready.Send) > 0 || len(c.ready.Done) > 0 || c.moves.ask || c.sender.WantsMetadata()
 }
 
 // Ready returns what must be sent and which operations are complete. The lists, the bodies and
@@ -281,7 +281,7 @@ func (c *Coordinator) HasReady() bool {
 // belong to the caller.
 func (c *Coordinator) Ready() Ready {
 	r := c.ready
-	r.AskDirectory, c.moves.ask = c.sender.AskDirectory() || c.moves.ask, false
+	r.AskMetadata, c.moves.ask = c.sender.AskMetadata() || c.moves.ask, false
 	for i := range c.last.Done {
 		clear(c.last.Done[i].Values) // so that the values can be freed
 	}

@@ -43,7 +43,7 @@ type moves struct {
 func (c *Coordinator) Layout() *slots.Layout { return c.layout }
 
 // SetLayout replaces the layout by one that knows at least as much. [Config.Replicas] must know its
-// shards. From the first call on, the owner must obey [Ready.AskDirectory], and retry operations
+// shards. From the first call on, the owner must obey [Ready.AskMetadata], and retry operations
 // after [ResultMoved]. Before, a shard whose slots have changed causes [ResultRejected].
 //
 // The owner must not commit a read of an earlier layout, unless [slots.Layout.KeptKey] or
@@ -57,7 +57,7 @@ func (c *Coordinator) SetLayout(now wire.Time, l *slots.Layout) {
 	c.resume()
 	for _, id := range slices.Sorted(maps.Keys(c.shards)) {
 		g := c.shards[id]
-		if c.removed(id) && !before.Fact(id).Removed {
+		if c.removed(id) && !before.Entry(id).Removed {
 			c.forget(g)
 		}
 	}
@@ -83,7 +83,7 @@ func (c *Coordinator) AwaitLayout(now wire.Time, token uint64) {
 	}
 }
 
-func (c *Coordinator) removed(g wire.ShardID) bool { return c.layout.Fact(g).Removed }
+func (c *Coordinator) removed(g wire.ShardID) bool { return c.layout.Entry(g).Removed }
 
 // overtaken reports whether the layout makes a request useless. A watch stays with its version
 // until it is refused, because it needs all changes up to the move.

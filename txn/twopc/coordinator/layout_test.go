@@ -19,9 +19,9 @@ import (
 // In these scenarios shard 1 gives all its slots to the new shard 2, at the time 100.
 var (
 	upperHalf = slots.AtFounding(topology.NewMap(2), 1)
-	released  = slots.Fact{Shard: 1, Version: 7, Changed: 100}
-	taken     = slots.Fact{Shard: 2, Version: 9, Changed: 101, Slots: upperHalf, Sources: []slots.Source{{Shard: 1, Version: 7}}}
-	retired   = slots.Fact{Shard: 1, Version: 8, Changed: 100, Removed: true}
+	released  = slots.Entry{Shard: 1, Version: 7, Changed: 100}
+	taken     = slots.Entry{Shard: 2, Version: 9, Changed: 101, Slots: upperHalf, Sources: []slots.Source{{Shard: 1, Version: 7}}}
+	retired   = slots.Entry{Shard: 1, Version: 8, Changed: 100, Removed: true}
 )
 
 // mover is a coordinator that follows moves, with sessions at the shards 0 and 1.
@@ -39,8 +39,8 @@ func newMover(t *testing.T) *mover {
 	return m
 }
 
-func (m *mover) learn(facts ...slots.Fact) {
-	m.SetLayout(m.now, slots.NewLayout(topology.NewMap(2), 3, facts))
+func (m *mover) learn(entries ...slots.Entry) {
+	m.SetLayout(m.now, slots.NewLayout(topology.NewMap(2), 3, entries))
 }
 
 // last returns the ID of the last transaction or session.
@@ -63,7 +63,7 @@ func (m *mover) expect(want string) Ready {
 	for _, out := range r.Send {
 		got = append(got, strings.TrimSuffix(fmt.Sprintf("%v%d@%d", out.Kind, uint32(out.To.Shard), versionIn(out)), "@0"))
 	}
-	if r.AskDirectory {
+	if r.AskMetadata {
 		got = append(got, "ask")
 	}
 	for _, done := range r.Done {
@@ -93,7 +93,7 @@ var moveScenarios = []struct {
 	play         func(*mover)
 }{
 	{"all requests name the version", "", func(m *mover) {
-		m.learn(slots.Fact{Shard: 1, Version: 7, Slots: upperHalf})
+		m.learn(slots.Entry{Shard: 1, Version: 7, Slots: upperHalf})
 		m.Read(0, 1, [][]byte{[]byte(m.leaves)}, true)
 		m.Scan(0, 2, []Page{{Shard: 1}})
 		m.Commit(0, 3, txn.Work{Reads: []txn.Read{{Key: []byte(m.leaves)}}})

@@ -23,10 +23,10 @@ type (
 type Ready struct {
 	Done []Completion
 	Send []Outgoing
-	// AskDirectory tells the owner to ask all nodes for the directory: a shard has other members
+	// AskMetadata tells the owner to ask all nodes for the directory: a shard has other members
 	// or slots, or has not answered for a while. It is set only with [Config.Epoch], or after
 	// [Coordinator.SetLayout].
-	AskDirectory bool
+	AskMetadata bool
 }
 
 // Result is how an operation ended.

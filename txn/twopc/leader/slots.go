@@ -16,13 +16,13 @@ func (l *Leader) moment() mover.Moment {
 	}
 }
 
-// followDirectory does what is due about slots and removed shards. It runs before each [Ready].
-func (l *Leader) followDirectory() {
+// followMetadata does what is due about slots and removed shards. It runs before each [Ready].
+func (l *Leader) followMetadata() {
 	due, look := l.mover.Due(l.now)
 	if !due {
 		return
 	}
-	d := l.cfg.Directory()
+	d := l.cfg.Metadata()
 	l.carryOut(l.mover.EndHold(l.now))
 	if look {
 		l.carryOut(l.recovery.AnswerForRemoved(l.now, d.Slots.Removed))

@@ -22,10 +22,10 @@ import (
 // moving is a cluster of three shards, a, b and c, with one directory. The keys of a test have the
 // hash tag {m}, which moves, or {s}, which stays. Both begin at a.
 type moving struct {
-	directory directory.Directory
-	a, b, c   *movingShard
-	now       wire.Time
-	seq       uint64
+	metadata directory.Metadata
+	a, b, c  *movingShard
+	now      wire.Time
+	seq      uint64
 	// sent has all messages between shards. Those that blocked returns true for are lost.
 	sent    []shardMessage
 	blocked func(shardMessage) bool
@@ -71,7 +71,7 @@ func playMove(play func(*moving)) (wrong string) {
 		panic(r)
 	}()
 	w := &moving{now: wire.Time(1000 * wire.Second)}
-	w.directory = directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: []string{"n"}}}})
+	w.metadata = directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: []string{"n"}}}})
 	w.a, w.b, w.c = w.newShard(0), w.newShard(1), w.newShard(2)
 	for _, s := range w.shards() {
 		s.log(wire.KindLevel, &twopc.Level{To: feature.Oldest})
@@ -87,8 +87,8 @@ func playMove(play func(*moving)) (wrong string) {
 func (w *moving) shards() []*movingShard { return []*movingShard{w.a, w.b, w.c} }
 
 func (w *moving) newShard(g wire.ShardID) *movingShard {
-	w.directory.AddAddition(directory.Addition{ID: g, Members: []string{"n"}})
-	w.directory.AddShard(directory.Shard{ID: g, Served: true, Members: []string{"n"}})
+	w.metadata.AddAddition(directory.Addition{ID: g, Members: []string{"n"}})
+	w.metadata.AddShard(directory.Shard{ID: g, Served: true, Members: []string{"n"}})
 	s := &movingShard{w: w}
 	s.start(participant.New(participant.Config{Shard: g, Map: topology.NewMap(1), HistoryBytes: 16 << 10}))
 	return s
@@ -96,9 +96,9 @@ func (w *moving) newShard(g wire.ShardID) *movingShard {
 
 // start begins a term with a state.
 func (s *movingShard) start(state *participant.State) {
-	d := &s.w.directory
+	d := &s.w.metadata
 	s.s, s.Leader = state, New(&state.Reader, Config{
-		Directory: func() *directory.Directory { return d }, Publish: func(update func(*directory.Directory) bool) { update(d) },
+		Metadata: func() *directory.Metadata { return d }, Publish: func(update func(*directory.Metadata) bool) { update(d) },
 		Replicas:   func(g wire.ShardID) int { return len(d.Shard(g).Members) },
 		BatchBytes: 512, Retention: 2 * wire.Second, SessionTimeout: 60 * wire.Second,
 	})
@@ -224,13 +224,13 @@ func (w *moving) until(what string, done func() bool) {
 
 // plan gives the slot of {m} to a shard.
 func (w *moving) plan(to *movingShard) {
-	p := directory.Plan{Counter: w.directory.Plan.Counter + 1, Slots: make([]slots.Set, 3)}
+	p := directory.Plan{Counter: w.metadata.Plan.Counter + 1, Slots: make([]slots.Set, 3)}
 	p.Slots[to.s.Shard()] = movedSlot
-	w.directory.AddPlan(p)
+	w.metadata.AddPlan(p)
 }
 
 func (w *moving) cancelPlan() {
-	w.directory.AddPlan(directory.Plan{Counter: w.directory.Plan.Counter + 1})
+	w.metadata.AddPlan(directory.Plan{Counter: w.metadata.Plan.Counter + 1})
 }
 
 func (w *moving) moveTo(to *movingShard) {
@@ -337,5 +337,5 @@ func (w *moving) onlyOwner(want *movingShard) {
 	for _, s := range w.shards() {
 		must(s.owns() == (s == want) && !s.Slots().Reclaiming, "%v: %+v, and the owner should be %v", s.s.Shard(), s.Slots(), want.s.Shard())
 	}
-	must(w.directory.SlotLayout().Complete(), "the directory has %+v", w.directory.Slots)
+	must(w.metadata.SlotLayout().Complete(), "the directory has %+v", w.metadata.Slots)
 }

@@ -130,13 +130,13 @@ var shardScenarios = []moveScenario{
 	{"two plans add the same shard", "shard-added-twice shard-added-before-disk", func(w *moving) {
 		w.a.settle()
 		w.a.stalled = true
-		w.directory.AddPlan(directory.Plan{Counter: 1, Members: [][]string{3: {"x"}}, Slots: make([]slots.Set, 4)})
+		w.metadata.AddPlan(directory.Plan{Counter: 1, Members: [][]string{3: {"x"}}, Slots: make([]slots.Set, 4)})
 		w.pass(wire.Second)
 		w.a.log(wire.KindAddShard, &directory.Addition{ID: 3, Members: []string{"y"}})
-		must(len(w.a.own().Added) == 1 && len(w.directory.Shards) == 3, "the log has %v, the directory %v", w.a.own().Added, w.directory.Shards)
+		must(len(w.a.own().Added) == 1 && len(w.metadata.Shards) == 3, "the log has %v, the directory %v", w.a.own().Added, w.metadata.Shards)
 		w.a.stalled = false
 		w.pass(wire.Second)
-		must(slices.Equal(w.directory.Shard(3).Members, []string{"x"}), "the directory has %v", w.directory.Shards)
+		must(slices.Equal(w.metadata.Shard(3).Members, []string{"x"}), "the directory has %v", w.metadata.Shards)
 	}},
 	{"an empty shard has a commit that another one may ask for", "shard-removed-with-records shard-removed-at-once", func(w *moving) {
 		w.moveTo(w.b)
@@ -148,14 +148,14 @@ var shardScenarios = []moveScenario{
 		w.moveTo(w.a)
 		w.blocked = allMessages
 		w.pass(50 * wire.Second)
-		must(!w.directory.Slots.Removed(2), "c is removed before the sessions' timeout")
+		must(!w.metadata.Slots.Removed(2), "c is removed before the sessions' timeout")
 		w.pass(20 * wire.Second)
-		must(w.directory.Slots.Removed(2) && !w.directory.Slots.Removed(1), "the directory has %+v", w.directory.Slots)
+		must(w.metadata.Slots.Removed(2) && !w.metadata.Slots.Removed(1), "the directory has %+v", w.metadata.Slots)
 		w.blocked = nil
-		w.until("b is removed", func() bool { return w.directory.Slots.Removed(1) })
+		w.until("b is removed", func() bool { return w.metadata.Slots.Removed(1) })
 	}},
 	{"a transaction names a removed shard, or an unknown one", "removed-shard-is-awaited", func(w *moving) {
-		w.until("c is removed", func() bool { return w.directory.Slots.Removed(2) })
+		w.until("c is removed", func() bool { return w.metadata.Slots.Removed(2) })
 		w.blocked = toOrFromC
 		must(statusOf(w.a.request(wire.KindPrepare, w.a.prepare(writes("{s}")))) == txn.StatusYes, "a does not vote")
 		w.until("it is aborted", func() bool { return w.a.Stats().SettledAborts == 1 })
@@ -167,7 +167,7 @@ var shardScenarios = []moveScenario{
 		w.a.write("a=1")
 		w.releaseTo(w.b)
 		w.cancelPlan()
-		w.until("b is removed", func() bool { return w.directory.Slots.Removed(1) })
+		w.until("b is removed", func() bool { return w.metadata.Slots.Removed(1) })
 		w.onlyOwner(w.a)
 		w.a.shows("a=1")
 	}},

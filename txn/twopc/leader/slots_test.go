@@ -83,7 +83,7 @@ var copyScenarios = []moveScenario{
 		w.copyTo(w.b, 1)
 		w.a.stalled, w.blocked = true, nil
 		w.pass(wire.Second)
-		must(!w.a.owns() && !w.b.owns() && len(w.directory.Slots) == 0, "somebody acts on a Release that a power cut can take")
+		must(!w.a.owns() && !w.b.owns() && len(w.metadata.Slots) == 0, "somebody acts on a Release that a power cut can take")
 		w.a.stalled = false
 		w.onlyOwner(w.b)
 	}},
@@ -124,7 +124,7 @@ var copyScenarios = []moveScenario{
 		must(len(page.Pairs) == 1, "a dump of b's copy has %v", page.Pairs)
 	}},
 	{"a purge is due when a move ends", "purge-with-finish", func(w *moving) {
-		w.directory.AddPlan(directory.Plan{Counter: 1, Slots: []slots.Set{2: slots.OfPrefix([]byte("{s}"))}})
+		w.metadata.AddPlan(directory.Plan{Counter: 1, Slots: []slots.Set{2: slots.OfPrefix([]byte("{s}"))}})
 		w.until("c has {s}", func() bool { return w.a.Slots().Finished == 1 })
 		w.sent = nil
 		w.releaseTo(w.b)

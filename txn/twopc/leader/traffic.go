@@ -79,7 +79,7 @@ func RequestKinds() (kinds []wire.Kind) {
 	for k := wire.KindTopology + 1; k < wire.KindTopologyReply; k++ {
 		// A Propose and a CachedRead count as what they carry, and a Confirm is for followers.
 		carries := k == wire.KindPropose || k == wire.KindCachedRead
-		atBasePort := k == wire.KindStatus || k == wire.KindLogin || k == wire.KindDirectory
+		atBasePort := k == wire.KindStatus || k == wire.KindLogin || k == wire.KindMetadata
 		if k.Known() && k.FromClient() && !atBasePort && !carries && k != wire.KindConfirm {
 			kinds = append(kinds, k)
 		}

@@ -100,7 +100,7 @@ func TestTrafficKnowsAllThatIsAsked(t *testing.T) {
 		t.Errorf("%v is the last reason with a name, or is not", last)
 	}
 	// Nodes answer the first four, and a Propose counts as what it carries.
-	seen := map[wire.Kind]bool{wire.KindTopology: true, wire.KindStatus: true, wire.KindLogin: true, wire.KindDirectory: true, wire.KindPropose: true, wire.KindConfirm: true, wire.KindCachedRead: true}
+	seen := map[wire.Kind]bool{wire.KindTopology: true, wire.KindStatus: true, wire.KindLogin: true, wire.KindMetadata: true, wire.KindPropose: true, wire.KindConfirm: true, wire.KindCachedRead: true}
 	for _, k := range RequestKinds() {
 		seen[k] = true
 	}

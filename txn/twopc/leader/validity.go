@@ -63,9 +63,9 @@ func (v validity) checkShards(members []twopc.Member) *txn.Refusal {
 	for i := range members {
 		switch g := members[i].Shard; {
 		case v.cfg.Replicas(g) > 0:
-		case v.cfg.Directory == nil:
+		case v.cfg.Metadata == nil:
 			return participant.Malformed("%v takes part, but this cluster has no such shard", g)
-		case !v.cfg.Directory().Slots.Removed(g): // it may be new
+		case !v.cfg.Metadata().Slots.Removed(g): // it may be new
 			return &txn.Refusal{Reason: txn.ReasonWaited, Detail: fmt.Sprintf("%v takes part, but this node knows of no such shard", g)}
 		}
 	}

@@ -42,7 +42,7 @@ func (s *Store) shardGenerations(ctx context.Context) (string, error) {
 	// version of such a shard has its generation.
 	layout := link.Client(s.db).Layout()
 	for g := range wire.ShardID(layout.Shards()) {
-		if f := layout.Fact(g); len(f.Slots) == 0 && f.Version.Generation() > 0 {
+		if f := layout.Entry(g); len(f.Slots) == 0 && f.Version.Generation() > 0 {
 			text += fmt.Sprintf(",%d:%d", uint32(g), uint32(f.Version.Generation()))
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // holding follows the slots of a shard through its log, without its keys. So it cannot tell whether
 // a release has failed, and assumes that it has not. Then the slots need the target's log, too.
 type holding struct {
-	slots.Fact
+	slots.Entry
 	// Offered are the slots of the outgoing move, which has the number Move.
 	Offered  slots.Set    `json:"Offered"`
 	Move     wire.Op      `json:"Move"`
@@ -24,12 +24,12 @@ type holding struct {
 
 func holdingOf(g wire.ShardID, head *participant.Staging) holding {
 	o := head.Ownership()
-	return holding{Fact: o.Fact(g), Offered: o.Out.Slots, Move: o.Out.Number, Target: o.Out.Target, Released: o.Out.Released != 0,
+	return holding{Entry: o.Entry(g), Offered: o.Out.Slots, Move: o.Out.Number, Target: o.Out.Target, Released: o.Out.Released != 0,
 		Unsure: head.Level() >= feature.Slots && o.Generation != head.Op().Generation()}
 }
 
 func (h *holding) claim() *claim {
-	c := &claim{Fact: h.Fact, unsure: h.Unsure}
+	c := &claim{Entry: h.Entry, unsure: h.Unsure}
 	if h.Released {
 		c.released = release{slots: h.Offered, move: h.Move, target: h.Target}
 	}

@@ -49,7 +49,7 @@ type shardInfo struct {
 	Removed bool          `json:"removed,omitempty"`
 }
 
-func infoOf(d *directory.Directory) info {
+func infoOf(d *directory.Metadata) info {
 	i := info{Version: firstVersion, origin: origin{d.Cluster, d.Founding, d.Map.Shards, d.Map.Version}}
 	if d.Resharded() {
 		i.Version = reshardedVersion

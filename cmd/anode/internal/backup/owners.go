@@ -14,7 +14,7 @@ import (
 
 // claim is what the log of one shard says about its slots at a time.
 type claim struct {
-	slots.Fact
+	slots.Entry
 	released release
 	// unsure: the shard has lost data, and does not know yet whether these slots have left it.
 	unsure bool
@@ -31,7 +31,7 @@ type release struct {
 func claimOf(id topology.ID, state *participant.Reader) claim {
 	o := state.Ownership()
 	return claim{
-		Fact:     o.Fact(wire.ShardID(id)),
+		Entry:    o.Entry(wire.ShardID(id)),
 		released: release{o.Released(), o.Out.Number, o.Out.Target, o.Out.Time},
 		unsure:   state.Level() >= feature.Slots && o.Generation != state.Generation(),
 	}
@@ -44,7 +44,7 @@ func (c claim) until(at txn.Timestamp, after claim) claim {
 		c.Slots, c.released = c.Slots.Minus(r.slots), r
 	}
 	if txn.Timestamp(after.Changed) < at {
-		c.Fact = after.Fact
+		c.Entry = after.Entry
 	}
 	return c
 }

@@ -51,7 +51,7 @@ func (r *resharding) command(id int, kind wire.Kind, body []byte) {
 	r.log(m)
 	r.steps = append(r.steps, m.state.Clock())
 	r.log(m)
-	r.known.AddSlots(m.state.Ownership().Fact(wire.ShardID(id)))
+	r.known.AddSlots(m.state.Ownership().Entry(wire.ShardID(id)))
 	r.publish()
 }
 
@@ -302,7 +302,7 @@ func takesAClockThatIsAhead(t *testing.T) string {
 // ranksClaims has claims that overlap only after a loss of data, when a target forgets a move.
 func ranksClaims(*testing.T) string {
 	all := slots.All()
-	owner, unsure := claim{Fact: slots.Fact{Slots: all}}, claim{Fact: slots.Fact{Slots: all, Changed: 9}, unsure: true}
+	owner, unsure := claim{Entry: slots.Entry{Slots: all}}, claim{Entry: slots.Entry{Slots: all, Changed: 9}, unsure: true}
 	released := func(at txn.Timestamp) *claim { return &claim{released: release{all, 1, 2, at}} }
 	for name, c := range map[string]struct {
 		claims []*claim
@@ -313,7 +313,7 @@ func ranksClaims(*testing.T) string {
 		"an unsure owner and a sure one":    {[]*claim{new(unsure), new(owner)}, 1},
 		"an unsure owner alone":             {[]*claim{new(unsure), {}}, 0},
 		"an unsure owner and a gap":         {[]*claim{new(unsure), nil}, -1},
-		"a release to a shard that is gone": {[]*claim{released(5), nil, {Fact: slots.Fact{Removed: true}}}, -1},
+		"a release to a shard that is gone": {[]*claim{released(5), nil, {Entry: slots.Entry{Removed: true}}}, -1},
 	} {
 		for id, claim := range c.claims {
 			if claim != nil {
@@ -329,9 +329,9 @@ func ranksClaims(*testing.T) string {
 
 // ownersWithinAnEntry asks for a time between the commands of one entry.
 func ownersWithinAnEntry(*testing.T) string {
-	before := claim{Fact: slots.Fact{Slots: quarter}}
+	before := claim{Entry: slots.Entry{Slots: quarter}}
 	// It has released at 5, and taken slots that another shard has released at 8.
-	after := claim{Fact: slots.Fact{Slots: slots.All().Minus(quarter), Changed: 8}, released: release{quarter, 1, 1, 5}}
+	after := claim{Entry: slots.Entry{Slots: slots.All().Minus(quarter), Changed: 8}, released: release{quarter, 1, 1, 5}}
 	for at, want := range map[txn.Timestamp]slots.Set{5: quarter, 6: nil, 8: nil, 9: after.Slots} {
 		if c := before.until(at, after); !c.Slots.Equal(want) || c.released.slots.Equal(quarter) != (at > 5) {
 			return fmt.Sprintf("at %d the claim is %+v", at, c)

@@ -80,7 +80,7 @@ func (b *Backup) Report() (*Report, error) {
 			r.Absent = append(r.Absent, id)
 		}
 		g := wire.ShardID(id)
-		excused = excused.Union(slots.AtFounding(a.shardMap(), g)).Union(b.facts.Of(a.shardMap(), g).Slots)
+		excused = excused.Union(slots.AtFounding(a.shardMap(), g)).Union(b.entries.Of(a.shardMap(), g).Slots)
 	}
 	r.Times, r.Saved = a.times(true, excused), timeOf(saved)
 	if len(r.Times) > 0 && len(excused) == 0 {

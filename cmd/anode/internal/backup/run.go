@@ -102,7 +102,7 @@ func (n *runner) Empty(e wire.Epoch) {
 	n.span.Empty(e)
 	n.Pieces, n.Votes = clip(n.Pieces, 0, n.Votes.decided()), votes{}
 	n.op, n.empty = e.Base(), e.Generation() > 0
-	n.held = holding{Fact: slots.Facts{}.Of(n.founding, n.held.Shard), Unsure: n.empty}
+	n.held = holding{Entry: slots.Entries{}.Of(n.founding, n.held.Shard), Unsure: n.empty}
 	if !n.empty {
 		n.begins(0)
 	}

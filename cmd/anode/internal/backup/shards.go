@@ -24,7 +24,7 @@ import (
 type layout struct {
 	top     topology.Topology
 	known   info
-	facts   slots.Facts
+	entries slots.Entries
 	removed bool // the node has left the cluster
 }
 
@@ -44,9 +44,9 @@ func readLayout(node *server.Config) (layout, error) {
 		return l, fmt.Errorf("%s: %w: restart the node, which gets it from the others", path, err)
 	case f.Name != "" && f.Name != node.Name:
 		return l, fmt.Errorf("%s is the data directory of node %s, not of %s: name the node with --node", node.DataDir, f.Name, node.Name)
-	case f.Directory.Complete() && f.Directory.Founding != 0:
-		own, _ := f.Directory.Node(node.Name)
-		return layout{f.Directory.Topology(), infoOf(&f.Directory), f.Directory.Slots, own.Removed}, nil
+	case f.Metadata.Complete() && f.Metadata.Founding != 0:
+		own, _ := f.Metadata.Node(node.Name)
+		return layout{f.Metadata.Topology(), infoOf(&f.Metadata), f.Metadata.Slots, own.Removed}, nil
 	}
 	return l, nil
 }

@@ -24,7 +24,7 @@ import (
 // handover is a world with two shards on node a, of which shard 1 moves to the new node d.
 type handover struct {
 	*world
-	known directory.Directory
+	known directory.Metadata
 	d     server.Config // it has joined, so its configuration has no topology
 	into  string
 }
@@ -46,7 +46,7 @@ func (m *handover) must(err error) {
 
 func (m *handover) publish() {
 	for _, node := range []*server.Config{&m.node, &m.d} {
-		f := directory.File{Directory: m.known, Name: node.Name}
+		f := directory.File{Metadata: m.known, Name: node.Name}
 		m.must(os.WriteFile(filepath.Join(node.DataDir, directory.FileName), f.Encode(), 0o600))
 	}
 }

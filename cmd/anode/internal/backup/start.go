@@ -78,7 +78,7 @@ func (r *replica) startAt(checkpoint uint64) (*start, error) {
 		if r.first == 0 {
 			return nil, err
 		}
-		s := &start{generation: first.generation, holding: holding{Fact: slots.Fact{Shard: r.Owner.Shard}}}
+		s := &start{generation: first.generation, holding: holding{Entry: slots.Entry{Shard: r.Owner.Shard}}}
 		if s.generation > 0 {
 			s.clock = r.first
 		}

@@ -165,7 +165,7 @@ func (a *Archive) claimsAt(pieces [][]piece, at txn.Timestamp) []*claim {
 // claimWithoutLog returns the claim of a shard whose backup lacks a time.
 func (a *Archive) claimWithoutLog(id topology.ID, at txn.Timestamp) *claim {
 	if a.info.gone(id, at) {
-		return &claim{Fact: slots.Fact{Shard: wire.ShardID(id), Removed: true}}
+		return &claim{Entry: slots.Entry{Shard: wire.ShardID(id), Removed: true}}
 	}
 	return nil
 }

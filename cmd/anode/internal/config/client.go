@@ -118,10 +118,10 @@ func (c *Client) ReadKeys(path string) error {
 // be down or gone.
 func (f *nodeHints) addStored(servers []string) []string {
 	file, found := readStored(string(f.DataDir))
-	if !found || len(servers) == 0 || f.Cluster != 0 && f.Cluster != file.Directory.Cluster {
+	if !found || len(servers) == 0 || f.Cluster != 0 && f.Cluster != file.Metadata.Cluster {
 		return servers
 	}
-	for _, n := range file.Directory.Nodes {
+	for _, n := range file.Metadata.Nodes {
 		if server := net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port))); !n.Removed && !n.Displaced && !slices.Contains(servers, server) {
 			servers = append(servers, server)
 		}

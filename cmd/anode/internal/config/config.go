@@ -87,7 +87,7 @@ type File struct {
 	Zone    string   `key:"zone"`
 
 	// stored is the layout in the data directory, if a shard has served there.
-	stored *directory.Directory
+	stored *directory.Metadata
 	// provisional: Encryption is that of a new cluster, and an older one may have another mode.
 	// inherited: Encryption is off because the running nodes have chosen that.
 	provisional, inherited bool

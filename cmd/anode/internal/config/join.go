@@ -34,7 +34,7 @@ func readStored(dataDir string) (directory.File, bool) {
 		return directory.File{}, false
 	}
 	file, err := directory.Decode(b)
-	return file, err == nil && file.Name != "" && file.Directory.Complete()
+	return file, err == nil && file.Name != "" && file.Metadata.Complete()
 }
 
 // complete looks into the data directory, and fills in the settings of a node without a file.
@@ -44,8 +44,8 @@ func (f *File) complete(plain bool) {
 	}
 	file, found := readStored(string(f.DataDir))
 	// The data directory of another node must not make a wrong name in a file look right.
-	if found && (plain || file.Name == f.Node) && (file.Directory.Served() || len(f.Nodes) == 0) {
-		f.stored = &file.Directory
+	if found && (plain || file.Name == f.Node) && (file.Metadata.Served() || len(f.Nodes) == 0) {
+		f.stored = &file.Metadata
 	}
 	switch {
 	case !plain:
@@ -118,11 +118,11 @@ func (f *File) addresses(m *mistakes) (own string, join []string) {
 func Present(c *server.Config) topology.Topology {
 	top := c.Topology
 	self, known := top.Node(c.Name)
-	if file, found := readStored(c.DataDir); found && file.Name == c.Name && file.Directory.Served() {
-		top = file.Directory.Topology()
+	if file, found := readStored(c.DataDir); found && file.Name == c.Name && file.Metadata.Served() {
+		top = file.Metadata.Topology()
 		top.Nodes = slices.DeleteFunc(top.Nodes, func(n topology.Node) bool {
-			fact, _ := file.Directory.Node(n.Name)
-			return fact.Displaced
+			entry, _ := file.Metadata.Node(n.Name)
+			return entry.Displaced
 		})
 	}
 	if a, err := input.HostPort(c.Address, ""); err == nil {

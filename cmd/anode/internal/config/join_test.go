@@ -36,8 +36,8 @@ func TestAFileThatCouldFoundNoClusterRestartsANode(t *testing.T) {
 	if _, refused := load(b); err != nil || refused == nil {
 		t.Fatalf("without data: %v, %v", err, refused)
 	}
-	file := directory.File{Name: "a", Directory: directory.New(&first.Server.Topology)}
-	file.Directory.AddShard(directory.Shard{Served: true})
+	file := directory.File{Name: "a", Metadata: directory.New(&first.Server.Topology)}
+	file.Metadata.AddShard(directory.Shard{Served: true})
 	if err := os.WriteFile(filepath.Join(dir, directory.FileName), file.Encode(), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -57,11 +57,11 @@ func TestPortsOfAddedShardsCount(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := directory.File{Name: "a", Directory: directory.New(&first.Server.Topology)}
-	file.Directory.AddShard(directory.Shard{Served: true})
+	file := directory.File{Name: "a", Metadata: directory.New(&first.Server.Topology)}
+	file.Metadata.AddShard(directory.Shard{Served: true})
 	for id := wire.ShardID(60); id < 70; id++ {
-		file.Directory.Shards = append(file.Directory.Shards, directory.Shard{ID: id, Members: []string{"a"}})
-		file.Directory.Added = append(file.Directory.Added, directory.Addition{})
+		file.Metadata.Shards = append(file.Metadata.Shards, directory.Shard{ID: id, Members: []string{"a"}})
+		file.Metadata.Added = append(file.Metadata.Added, directory.Addition{})
 	}
 	if err := os.WriteFile(filepath.Join(dir, directory.FileName), file.Encode(), 0o600); err != nil {
 		t.Fatal(err)

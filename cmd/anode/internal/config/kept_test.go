@@ -100,7 +100,7 @@ func TestAClientAsksTheNodesOfTheDataDirectory(t *testing.T) {
 	stored := directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: []string{"n1"}}},
 		Nodes: []topology.Node{{Name: "n1", Host: "10.0.0.1", Port: 7000}, {Name: "n5", Host: "10.0.0.5", Port: 7000}}})
 	stored.Founding = 1
-	if err := os.WriteFile(filepath.Join(dir, directory.FileName), (&directory.File{Name: "n5", Directory: stored}).Encode(), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, directory.FileName), (&directory.File{Name: "n5", Metadata: stored}).Encode(), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for lines, want := range map[string]string{

@@ -13,11 +13,11 @@ import (
 func (f *File) checkNames(found *findings) {
 	file, stored := readStored(string(f.DataDir))
 	shards, unread := storedShards(string(f.DataDir))
-	asNew := new(directory.Directory).CheckNew(f.Node, f.Zone)
+	asNew := new(directory.Metadata).CheckNew(f.Node, f.Zone)
 	switch {
 	case f.Node == "": // it has been reported
 	case stored:
-		found.join(file.Directory.CheckNew(f.Node, f.Zone))
+		found.join(file.Metadata.CheckNew(f.Node, f.Zone))
 	case len(shards) > 0, errors.Is(unread, fs.ErrPermission): // it has run, perhaps with these names
 	case asNew != nil && f.joins():
 		found.warn("the node can join only if its cluster has the name already: %v", asNew)

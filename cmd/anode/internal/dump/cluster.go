@@ -150,7 +150,7 @@ func (d *Dump) write(ctx context.Context, copies []client.Copy, stream io.Writer
 	head := Head{Cluster: d.DB.Cluster(), Shards: countOwners(link.Client(d.DB).Layout()), Time: snapshot.Time().UnixNano()}
 	for _, c := range copies {
 		i := Incomplete{Shard: c.Shard, Node: c.Node, Until: c.Time.UnixNano()}
-		if f := link.Client(d.DB).Layout().Fact(wire.ShardID(c.Shard)); len(f.Sources) > 0 && len(f.Slots) > 0 && link.PositionOf(c).Op < f.Version {
+		if f := link.Client(d.DB).Layout().Entry(wire.ShardID(c.Shard)); len(f.Sources) > 0 && len(f.Slots) > 0 && link.PositionOf(c).Op < f.Version {
 			i.Slots = f.Slots.String()
 		}
 		head.Incomplete = append(head.Incomplete, i)
@@ -186,7 +186,7 @@ func (d *Dump) write(ctx context.Context, copies []client.Copy, stream io.Writer
 // countOwners returns how many shards have slots.
 func countOwners(l *slots.Layout) (n uint32) {
 	for g := range wire.ShardID(l.Shards()) {
-		if len(l.Fact(g).Slots) > 0 {
+		if len(l.Entry(g).Slots) > 0 {
 			n++
 		}
 	}

@@ -187,7 +187,7 @@ func hasMoved(l *slots.Layout) bool {
 // slotsOf returns the present slots of a shard, if the dump can be one of its cluster.
 func (r *Restore) slotsOf(id uint32) (slots.Set, error) {
 	l := link.Client(r.DB).Layout()
-	owned, all, owners := l.Fact(wire.ShardID(id)).Slots, uint32(l.Shards()), countOwners(l)
+	owned, all, owners := l.Entry(wire.ShardID(id)).Slots, uint32(l.Shards()), countOwners(l)
 	resharded := all != l.Founding().Shards || hasMoved(l)
 	switch {
 	case id >= all:

@@ -10,7 +10,7 @@ import (
 func (p *Proposal) noteBackups(s State) {
 	var shards []uint32
 	var nodes []string
-	next := p.applied(s.Directory)
+	next := p.applied(s.Metadata)
 	for _, g := range next.Staying() {
 		if wanted := next.Wanted(g); s.Cluster.LacksBackup(wanted) {
 			shards, nodes = append(shards, uint32(g)), append(nodes, except(wanted, nodes)...)

@@ -155,8 +155,8 @@ var durabilities = []string{server.Memory.String(), server.Async.String(), serve
 // of a new shard are compared with shard 0.
 func (s State) checkDurability(p *Proposal) error {
 	moves := slices.Clone(p.Moves)
-	for _, wanted := range p.Plan.Members[len(s.Directory.Shards):] {
-		moves = append(moves, Move{Members: s.Directory.Shards[0].Members, Wanted: wanted})
+	for _, wanted := range p.Plan.Members[len(s.Metadata.Shards):] {
+		moves = append(moves, Move{Members: s.Metadata.Shards[0].Members, Wanted: wanted})
 	}
 	for _, m := range moves {
 		var present []int
@@ -181,14 +181,14 @@ func (s State) checkDurability(p *Proposal) error {
 // checkSize refuses a plan with which the directory would outgrow its frame. The nodes could then
 // neither exchange it nor restart.
 func (s State) checkSize(p *Proposal) error {
-	f := directory.File{Directory: s.Directory.Clone()}
-	f.Directory.Plan = p.Plan
+	f := directory.File{Metadata: s.Metadata.Clone()}
+	f.Metadata.Plan = p.Plan
 	for _, m := range p.Moves {
 		if len(strings.Join(m.Wanted, " ")) > len(strings.Join(m.Members, " ")) {
-			f.Directory.Shards[m.Shard].Members = m.Wanted
+			f.Metadata.Shards[m.Shard].Members = m.Wanted
 		}
 	}
-	growByPlan(&f.Directory)
+	growByPlan(&f.Metadata)
 	if size := len(f.Encode()) + 2*directory.NewsBytes; size > wire.MaxBody { // twice, for epochs and addresses that grow
 		return printable.Errorf("the lists of nodes, members and slots, with the plan, would take %d bytes, more than the %d of one frame\n"+
 			"Hint: use shorter names of nodes, fewer replicas or fewer shards", size, wire.MaxBody)

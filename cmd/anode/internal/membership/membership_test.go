@@ -21,7 +21,7 @@ import (
 // world is a cluster whose nodes are named by letters. The first member of a shard that runs leads
 // it. Each shard has 100 MB of data.
 type world struct {
-	directory.Directory
+	directory.Metadata
 	silent string
 	// edit changes the reports of nodes.
 	edit map[string]func(*client.NodeStatus)
@@ -35,7 +35,7 @@ func newWorld(nodes string, shards ...string) *world {
 	for _, members := range shards {
 		top.Groups = append(top.Groups, topology.Shard{Members: strings.Split(members, "")})
 	}
-	return &world{Directory: directory.New(&top), edit: map[string]func(*client.NodeStatus){}}
+	return &world{Metadata: directory.New(&top), edit: map[string]func(*client.NodeStatus){}}
 }
 
 func (w *world) down(nodes string) *world { w.silent = nodes; return w }
@@ -84,23 +84,23 @@ func (w *world) state() State {
 		}
 		s.Nodes = append(s.Nodes, r)
 	}
-	return State{Directory: &w.Directory, Cluster: overview.New(&s)}
+	return State{Metadata: &w.Metadata, Cluster: overview.New(&s)}
 }
 
 func (w *world) report(name string) *status.Node {
 	n := &status.Node{Name: name, Durability: "async", Level: uint32(feature.Newest), AllowedLevel: uint32(feature.Newest), MemoryLimit: 8 << 30, DiskFree: 1 << 40,
 		Plan: w.Plan.Counter, Drained: w.Plan.Drained, RingFree: -1, Shares: w.shares()}
-	for fact := range w.Live() {
-		if !slices.Contains(fact.Members, name) {
+	for entry := range w.Live() {
+		if !slices.Contains(entry.Members, name) {
 			continue
 		}
-		up := except(fact.Members, strings.Split(w.silent, ""))
-		r := status.Replica{Shard: uint32(fact.ID), Status: "normal", Level: n.Level, Members: fact.Members, Bytes: 100e6, Memory: 150e6}
-		if len(up) >= wire.Majority(len(fact.Members)) {
-			r.Led, r.Serving, r.Leader = true, up[0] == name, uint8(slices.Index(fact.Members, up[0]))
+		up := except(entry.Members, strings.Split(w.silent, ""))
+		r := status.Replica{Shard: uint32(entry.ID), Status: "normal", Level: n.Level, Members: entry.Members, Bytes: 100e6, Memory: 150e6}
+		if len(up) >= wire.Majority(len(entry.Members)) {
+			r.Led, r.Serving, r.Leader = true, up[0] == name, uint8(slices.Index(entry.Members, up[0]))
 		}
-		if wanted := w.Wanted(fact.ID); !directory.SameMembers(fact.Members, wanted) {
-			r.Change = status.Change{Wanted: wanted, Waits: status.WaitCopy, Nodes: except(wanted, fact.Members)}
+		if wanted := w.Wanted(entry.ID); !directory.SameMembers(entry.Members, wanted) {
+			r.Change = status.Change{Wanted: wanted, Waits: status.WaitCopy, Nodes: except(wanted, entry.Members)}
 		}
 		n.Replicas, n.Data = append(n.Replicas, r), n.Data+r.Memory
 	}
@@ -117,7 +117,7 @@ func replicas(n int) Request { return Request{Action: Rebalance, Replicas: n} }
 // five.
 func manyShards() *world {
 	w := newWorld("abcde", slices.Repeat([]string{"abc"}, 8)...)
-	for f := (directory.File{Directory: w.Directory}); len(f.Encode()) < wire.MaxBody-2*directory.NewsBytes-100; {
+	for f := (directory.File{Metadata: w.Metadata}); len(f.Encode()) < wire.MaxBody-2*directory.NewsBytes-100; {
 		w.Nodes[0].Host += strings.Repeat("h", 20)
 	}
 	return w
@@ -229,14 +229,14 @@ func TestProposals(t *testing.T) {
 func TestNoStepGivesAZoneAMajority(t *testing.T) {
 	for _, zones := range []string{"xyzxy", "xyzyx"} {
 		w := newWorld("abcde", "abc", "bca", "cba").zones(zones).after(request(Drain, "a b"))
-		for _, fact := range w.Shards {
-			for _, step := range directory.Steps(fact.Members, w.Wanted(fact.ID), nil) {
+		for _, entry := range w.Shards {
+			for _, step := range directory.Steps(entry.Members, w.Wanted(entry.ID), nil) {
 				seen := map[byte]bool{}
 				for _, name := range step {
 					seen[zones[name[0]-'a']] = true
 				}
 				if len(seen) != 3 {
-					t.Errorf("zones %s: %v goes by way of %v", zones, fact.Members, step)
+					t.Errorf("zones %s: %v goes by way of %v", zones, entry.Members, step)
 				}
 			}
 		}
@@ -286,7 +286,7 @@ func TestALaterPlanReplacesAnEarlierOne(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := p.Replaced(&w.after(c.first).after(c.second).Directory); got != c.replaced {
+		if got := p.Replaced(&w.after(c.first).after(c.second).Metadata); got != c.replaced {
 			t.Errorf("%s: replaced is %v", name, got)
 		}
 	}

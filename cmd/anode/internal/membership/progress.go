@@ -94,8 +94,8 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 	var left float64
 	var unreported []uint32
 	var sent int64
-	for i, final := range s.Directory.FinalSlots() {
-		d, g := s.Directory, wire.ShardID(i)
+	for i, final := range s.Metadata.FinalSlots() {
+		d, g := s.Metadata, wire.ShardID(i)
 		seen := s.seen(g)
 		moves := m.slotBytes > 0 && (!final.Equal(d.SlotsOf(g).Slots) || seen.Move != nil || seen.Report() != nil && seen.Report().Move.Receiving)
 		if moves {
@@ -146,8 +146,8 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 // changed reports whether a shard has the wanted members, and no longer needs any other node. The
 // directory says so when a majority has entered. Until the rest has, it survives fewer failures.
 func (s State) changed(g wire.ShardID) bool {
-	fact, seen := s.Directory.Shard(g), s.seen(g)
-	return directory.SameMembers(fact.Members, s.Directory.Wanted(g)) && directory.SameMembers(fact.Members, seen.Members()) &&
+	entry, seen := s.Metadata.Shard(g), s.seen(g)
+	return directory.SameMembers(entry.Members, s.Metadata.Wanted(g)) && directory.SameMembers(entry.Members, seen.Members()) &&
 		seen.Serves() && seen.Change == nil &&
 		!slices.ContainsFunc(seen.Replicas, func(r overview.Replica) bool { return !r.TakesPart() && s.answers(r.Node) })
 }
@@ -155,17 +155,17 @@ func (s State) changed(g wire.ShardID) bool {
 func (s State) settled() bool {
 	return s.leadersSpread() && !slices.ContainsFunc(s.Cluster.Nodes, func(n overview.Node) bool {
 		r := n.Report()
-		return r.Err == nil && (len(r.Learners) > 0 || len(r.Replicas) > n.Replicas || r.Plan < s.Directory.Plan.Counter)
+		return r.Err == nil && (len(r.Learners) > 0 || len(r.Replicas) > n.Replicas || r.Plan < s.Metadata.Plan.Counter)
 	})
 }
 
 // work returns what is left to do for a shard, in bytes.
 func (s State) work(g wire.ShardID) float64 {
-	fact, seen := s.Directory.Shard(g), s.seen(g)
-	left := float64(copies(fact.Members, directory.Steps(fact.Members, s.Directory.Wanted(g), s.down(g))))
+	entry, seen := s.Metadata.Shard(g), s.seen(g)
+	left := float64(copies(entry.Members, directory.Steps(entry.Members, s.Metadata.Wanted(g), s.down(g))))
 	if seen.Change != nil {
 		for _, c := range seen.Change.Copies {
-			if !slices.Contains(fact.Members, c.Node) {
+			if !slices.Contains(entry.Members, c.Node) {
 				left -= c.Done
 			}
 		}

@@ -98,7 +98,7 @@ type Load struct {
 
 // Propose returns the plan for a request, or the reason to refuse it.
 func Propose(s State, q Request) (*Proposal, error) {
-	d := s.Directory
+	d := s.Metadata
 	p := &Proposal{Action: q.Action, Plan: d.Plan, Moves: []Move{}, Loads: []Load{}}
 	var err error
 	if p.Nodes, err = s.named(q); err != nil {
@@ -148,7 +148,7 @@ func Propose(s State, q Request) (*Proposal, error) {
 }
 
 // applied returns a directory with the plan in the place of its own.
-func (p *Proposal) applied(d *directory.Directory) *directory.Directory {
+func (p *Proposal) applied(d *directory.Metadata) *directory.Metadata {
 	next := *d
 	next.Plan = p.Plan
 	return &next
@@ -157,13 +157,13 @@ func (p *Proposal) applied(d *directory.Directory) *directory.Directory {
 // named returns the nodes of a request, each once.
 func (s State) named(q Request) (names []string, err error) {
 	var known []string
-	for _, n := range s.Directory.Nodes {
+	for _, n := range s.Metadata.Nodes {
 		if !n.Removed {
 			known = append(known, n.Name)
 		}
 	}
 	for _, name := range q.Nodes {
-		switch n, found := s.Directory.Node(name); {
+		switch n, found := s.Metadata.Node(name); {
 		case !found:
 			hint := ""
 			if meant := words.Nearest(name, known); meant != "" && len(name) > 3 { // n7 is no misspelled n1
@@ -183,12 +183,12 @@ func (s State) named(q Request) (names []string, err error) {
 // plan asks the planner, and explains why there is no plan.
 func (s State) plan(q Request, drained []string) (directory.Plan, error) {
 	var down []string
-	for _, n := range s.Directory.Nodes {
+	for _, n := range s.Metadata.Nodes {
 		if !n.Removed && !slices.Contains(drained, n.Name) && !s.answers(n.Name) {
 			down = append(down, n.Name)
 		}
 	}
-	plan, err := s.Directory.NextPlan(directory.Wish{Shards: q.Shards, Replicas: q.Replicas, Even: q.Action == Rebalance, Drained: drained, Down: down})
+	plan, err := s.Metadata.NextPlan(directory.Wish{Shards: q.Shards, Replicas: q.Replicas, Even: q.Action == Rebalance, Drained: drained, Down: down})
 	if few, ok := errors.AsType[*directory.TooFewError](err); ok {
 		return plan, s.tooFew(q, few, except(down, few.Nodes), except(drained, q.Nodes))
 	}
@@ -197,7 +197,7 @@ func (s State) plan(q Request, drained []string) (directory.Plan, error) {
 			return plan, errors.New("a shard cannot go back to one replica, because a majority of its members must stay in each step\n" +
 				"Hint: keep three replicas, or dump the data and restore it into a new cluster")
 		}
-		if len(single.Members) == 1 && !slices.Contains(s.Directory.Staying(), wire.ShardID(single.Shard)) {
+		if len(single.Members) == 1 && !slices.Contains(s.Metadata.Staying(), wire.ShardID(single.Shard)) {
 			return plan, printable.Errorf("shard %d has its only replica on %s, and is removed when it has been empty for the session-timeout\nHint: repeat the command then",
 				single.Shard, single.Members[0])
 		}
@@ -206,7 +206,7 @@ func (s State) plan(q Request, drained []string) (directory.Plan, error) {
 			"`%s`; or stop %[2]s, copy its data directory to the new machine, and start it there with its new --address", single.Shard, single.Members[0], q.command())
 	}
 	for g, wanted := range plan.Members {
-		s.pairZones(s.Directory.Shard(wire.ShardID(g)).Members, wanted)
+		s.pairZones(s.Metadata.Shard(wire.ShardID(g)).Members, wanted)
 	}
 	return plan, err
 }
@@ -218,8 +218,8 @@ func (s State) pairZones(members, wanted []string) {
 		if r >= len(members) || slices.Contains(wanted, members[r]) {
 			return false
 		}
-		leaves, _ := s.Directory.Node(members[r])
-		comes, _ := s.Directory.Node(name)
+		leaves, _ := s.Metadata.Node(members[r])
+		comes, _ := s.Metadata.Node(name)
 		return leaves.Zone == comes.Zone
 	}
 	for r := range wanted {
@@ -243,7 +243,7 @@ func (s State) tooFew(q Request, e *directory.TooFewError, down, drained []strin
 	if len(drained) > 0 {
 		hints = append(hints, "run `anode node undrain "+printable.Operands(overview.Sorted(drained)...)+"`")
 	}
-	if fewer := (len(e.Nodes) - 1) | 1; fewer >= 3 && e.Replicas <= len(s.Directory.Shards[0].Members) {
+	if fewer := (len(e.Nodes) - 1) | 1; fewer >= 3 && e.Replicas <= len(s.Metadata.Shards[0].Members) {
 		q.Replicas = fewer
 		hints = append(hints, "go to fewer replicas with `"+q.command()+"`")
 	}
@@ -252,19 +252,19 @@ func (s State) tooFew(q Request, e *directory.TooFewError, down, drained []strin
 
 // describe fills in what the plan changes.
 func (p *Proposal) describe(s State) {
-	d := s.Directory
+	d := s.Metadata
 	next := p.applied(d)
 	p.New = !directory.SameMembers(p.Plan.Drained, d.Plan.Drained) || !SameSlots(&p.Plan, &d.Plan) && (d.Resharding() || next.Resharding())
 	if p.Action == Rebalance {
 		p.Resharding = s.resharding(next)
 	}
-	for fact := range d.Live() {
-		g, wanted := fact.ID, next.Wanted(fact.ID)
-		p.New = p.New || !directory.SameMembers(wanted, d.Wanted(fact.ID))
-		if directory.SameMembers(fact.Members, wanted) {
+	for entry := range d.Live() {
+		g, wanted := entry.ID, next.Wanted(entry.ID)
+		p.New = p.New || !directory.SameMembers(wanted, d.Wanted(entry.ID))
+		if directory.SameMembers(entry.Members, wanted) {
 			continue
 		}
-		m := Move{Shard: uint32(g), Members: fact.Members, Wanted: wanted, Bytes: s.seen(g).Bytes}
+		m := Move{Shard: uint32(g), Members: entry.Members, Wanted: wanted, Bytes: s.seen(g).Bytes}
 		steps := directory.Steps(m.Members, wanted, s.down(g))
 		m.Steps = len(steps)
 		p.Moves = append(p.Moves, m)
@@ -294,7 +294,7 @@ func (p *Proposal) describe(s State) {
 }
 
 // note adds what an operator may not expect of the plan.
-func (p *Proposal) note(s State, next *directory.Directory) {
+func (p *Proposal) note(s State, next *directory.Metadata) {
 	var weaker, single []uint32
 	crowded := map[string][]uint32{}
 	for _, g := range next.Staying() {
@@ -335,7 +335,7 @@ func (p *Proposal) note(s State, next *directory.Directory) {
 			p.Notes = append(p.Notes, name+" is sick, and gets no leaders: 'anode status' says why")
 		}
 	}
-	for g, name := range s.Directory.Leaders() {
+	for g, name := range s.Metadata.Leaders() {
 		if id := wire.ShardID(g); name != "" && s.far(id, name) {
 			p.Notes = append(p.Notes, fmt.Sprintf("shard %d keeps its leader %s: %s is far from the other members, and no nearer to most of its clients",
 				g, s.seen(id).Leader, name))
@@ -345,17 +345,17 @@ func (p *Proposal) note(s State, next *directory.Directory) {
 
 // Replaced reports whether the directory has a later plan that no longer does what the proposal was
 // for. One that drains more nodes still drains these, and still moves these slots.
-func (p *Proposal) Replaced(d *directory.Directory) bool {
+func (p *Proposal) Replaced(d *directory.Metadata) bool {
 	if p.Resharding != nil && len(p.Moves) == 0 || len(p.Nodes) == 0 && !SameSlots(&p.Plan, &d.Plan) {
 		return !SameSlots(&p.Plan, &d.Plan)
 	}
 	mine := p.applied(d)
-	return slices.ContainsFunc(slices.Collect(d.Live()), func(fact directory.Shard) bool {
-		wanted := d.Wanted(fact.ID)
+	return slices.ContainsFunc(slices.Collect(d.Live()), func(entry directory.Shard) bool {
+		wanted := d.Wanted(entry.ID)
 		if len(p.Nodes) > 0 {
 			return len(except(p.Nodes, wanted)) < len(p.Nodes)
 		}
-		return !directory.SameMembers(wanted, mine.Wanted(fact.ID))
+		return !directory.SameMembers(wanted, mine.Wanted(entry.ID))
 	}) || slices.ContainsFunc(except(p.Nodes, d.Plan.Drained), func(name string) bool {
 		n, _ := d.Node(name)
 		return !n.Removed

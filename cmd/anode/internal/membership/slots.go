@@ -35,7 +35,7 @@ type Share struct {
 }
 
 // resharding describes what the plan of a directory has yet to do, or returns nil for nothing.
-func (s State) resharding(next *directory.Directory) *Resharding {
+func (s State) resharding(next *directory.Metadata) *Resharding {
 	if !next.Resharding() {
 		return nil
 	}
@@ -58,13 +58,13 @@ type size struct{ bytes, memory int64 }
 
 // sizeOf estimates the size of some slots. It takes all slots of a shard for equally large.
 func (s State) sizeOf(set slots.Set) (sum size) {
-	for fact := range s.Directory.Live() {
-		owned := s.Directory.SlotsOf(fact.ID).Slots
+	for entry := range s.Metadata.Live() {
+		owned := s.Metadata.SlotsOf(entry.ID).Slots
 		part := int64(owned.Intersect(set).Count())
 		if part == 0 {
 			continue
 		}
-		if r := s.seen(fact.ID).Report(); r != nil {
+		if r := s.seen(entry.ID).Report(); r != nil {
 			of := int64(owned.Count() + r.Move.Foreign)
 			sum.bytes, sum.memory = sum.bytes+r.Bytes*part/of, sum.memory+r.Memory*part/of
 		}
@@ -98,7 +98,7 @@ func shardCount(n int) string { return fmt.Sprint(n, overview.Plural(n, " shard"
 func SameSlots(a, b *directory.Plan) bool { return slices.EqualFunc(a.Slots, b.Slots, slots.Set.Equal) }
 
 // noteSlots adds what an operator has to know about the number of shards.
-func (p *Proposal) noteSlots(s State, q Request, next *directory.Directory) {
+func (p *Proposal) noteSlots(s State, q Request, next *directory.Metadata) {
 	shards, replicas := len(next.Staying()), len(next.Wanted(0))
 	nodes, cores := len(except(names(next), p.Plan.Drained)), s.cores(p.Plan.Drained)
 	if cores > 0 {
@@ -143,7 +143,7 @@ func (p *Proposal) suggestMore(s State, q Request, enough int) {
 
 // cores counts the processors of the nodes that may have replicas. It is 0 unless all have said.
 func (s State) cores(drained []string) (sum int) {
-	for _, name := range except(names(s.Directory), drained) {
+	for _, name := range except(names(s.Metadata), drained) {
 		if !s.answers(name) || s.Cluster.Node(name).Report().Cores == 0 {
 			return 0
 		}
@@ -154,7 +154,7 @@ func (s State) cores(drained []string) (sum int) {
 
 // Unreachable returns an error if a shard has removed itself just before it heard that the plan
 // gives it slots.
-func (p *Proposal) Unreachable(d *directory.Directory) error {
+func (p *Proposal) Unreachable(d *directory.Metadata) error {
 	for g, wanted := range p.Plan.Slots {
 		if p.Resharding != nil && len(wanted) > 0 && d.Slots.Removed(wire.ShardID(g)) {
 			return fmt.Errorf("shard %d was empty, and was removed before it heard of the plan\nHint: run 'anode rebalance --shards %d' again", g, p.Resharding.Wanted)

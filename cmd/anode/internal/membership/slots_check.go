@@ -26,8 +26,8 @@ const (
 
 // checkSlots refuses a plan whose slots could not move.
 func (s State) checkSlots(p *Proposal) error {
-	next := p.applied(s.Directory)
-	if p.Resharding == nil || SameSlots(&p.Plan, &s.Directory.Plan) {
+	next := p.applied(s.Metadata)
+	if p.Resharding == nil || SameSlots(&p.Plan, &s.Metadata.Plan) {
 		return nil
 	}
 	if err := s.checkNodes(); err != nil {
@@ -56,7 +56,7 @@ func (s State) checkSlots(p *Proposal) error {
 
 // checkSlotRoom refuses a plan for whose shards a node has no room. Those that become empty stay
 // for a while, and each replica leaves less room for data.
-func (s State) checkSlotRoom(n *overview.Node, next *directory.Directory) error {
+func (s State) checkSlotRoom(n *overview.Node, next *directory.Metadata) error {
 	var now, final, arriving slots.Set
 	added := 0
 	for g, set := range next.FinalSlots() {
@@ -95,14 +95,14 @@ func (s State) checkSlotRoom(n *overview.Node, next *directory.Directory) error 
 }
 
 // growByPlan adds the facts that shards publish while they carry out the plan, at their largest.
-func growByPlan(d *directory.Directory) {
+func growByPlan(d *directory.Metadata) {
 	if !d.Resharding() {
 		return
 	}
 	for a, ok := d.NextAddition(); ok && d.AddAddition(a); {
 		a, ok = d.NextAddition()
 	}
-	var facts slots.Facts
+	var entries slots.Entries
 	for _, s := range d.Shards {
 		f, awaited := d.SlotsOf(s.ID), d.Awaited(s.ID)
 		f.Version, f.Changed, f.Slots = math.MaxUint64, math.MaxInt64, slices.Concat(f.Slots, awaited)
@@ -111,9 +111,9 @@ func growByPlan(d *directory.Directory) {
 				f.Sources = append(slices.Clip(f.Sources), slots.Source{Shard: source.ID, Version: math.MaxUint64})
 			}
 		}
-		facts = append(facts, f)
+		entries = append(entries, f)
 	}
-	d.Slots = facts
+	d.Slots = entries
 }
 
 // Port is where a node is to listen for a shard.
@@ -124,7 +124,7 @@ type Port struct {
 }
 
 // NewPorts returns the ports of the shards that this plan is the first to add.
-func (p *Proposal) NewPorts(d *directory.Directory) (ports []Port) {
+func (p *Proposal) NewPorts(d *directory.Metadata) (ports []Port) {
 	for g := max(len(d.Shards), len(d.Plan.Slots)); g < len(p.Plan.Slots); g++ {
 		for _, name := range p.Plan.Members[g] {
 			if n, _ := d.Node(name); n.IP.IsValid() {

@@ -27,13 +27,13 @@ func (w *world) add() *world {
 func (w *world) move(from, to wire.ShardID) *world {
 	source, target := w.SlotsOf(from), w.SlotsOf(to)
 	set := source.Slots.Intersect(w.WantedSlots(to))
-	w.AddSlots(slots.Fact{Shard: from, Version: source.Version + 1, Slots: source.Slots.Minus(set)},
-		slots.Fact{Shard: to, Version: target.Version + 1, Slots: target.Slots.Union(set)})
+	w.AddSlots(slots.Entry{Shard: from, Version: source.Version + 1, Slots: source.Slots.Minus(set)},
+		slots.Entry{Shard: to, Version: target.Version + 1, Slots: target.Slots.Union(set)})
 	return w
 }
 
 func (w *world) remove(g wire.ShardID) *world {
-	w.AddSlots(slots.Fact{Shard: g, Version: 99, Removed: true})
+	w.AddSlots(slots.Entry{Shard: g, Version: 99, Removed: true})
 	return w
 }
 
@@ -144,7 +144,7 @@ func TestProgressOfSlots(t *testing.T) {
 	check := func(w *world, want string) {
 		t.Helper()
 		got := meter.Measure(time.Time{}, w.state())
-		if text := fmt.Sprintf("%.1f %d %v", got.Part, got.SlotsLeft, got.Complete); text != want || p.Replaced(&w.Directory) {
+		if text := fmt.Sprintf("%.1f %d %v", got.Part, got.SlotsLeft, got.Complete); text != want || p.Replaced(&w.Metadata) {
 			t.Errorf("the progress is %s, want %s", text, want)
 		}
 	}
@@ -156,11 +156,11 @@ func TestProgressOfSlots(t *testing.T) {
 	if got := NewMeter(p).Measure(time.Time{}, late.state()); !strings.HasPrefix(got.String(), " 99 %") {
 		t.Errorf("before the new shards report, the progress is %s", got.String())
 	}
-	if !p.Replaced(&w.after(shards(2)).Directory) {
+	if !p.Replaced(&w.after(shards(2)).Metadata) {
 		t.Error("a plan for other slots does not replace it")
 	}
 	w = emptied()
-	if p, _ = Propose(w.state(), shards(2)); p.Unreachable(&w.after(shards(2)).Directory) != nil || p.Unreachable(&w.remove(1).Directory) == nil {
+	if p, _ = Propose(w.state(), shards(2)); p.Unreachable(&w.after(shards(2)).Metadata) != nil || p.Unreachable(&w.remove(1).Metadata) == nil {
 		t.Error("the command does not notice that its target is removed")
 	}
 	if p, _ = Propose(w.state(), shards(2)); !p.New || len(p.Plan.Slots) != 3 {

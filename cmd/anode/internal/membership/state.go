@@ -11,15 +11,15 @@ import (
 
 // State is a cluster at one moment.
 type State struct {
-	Directory *directory.Directory
-	Cluster   *overview.Cluster
+	Metadata *directory.Metadata
+	Cluster  *overview.Cluster
 }
 
 // seen returns what the nodes report about a shard.
 func (s State) seen(g wire.ShardID) *overview.Shard { return s.Cluster.Shard(uint32(g)) }
 
 // names returns the nodes of a directory.
-func names(d *directory.Directory) (all []string) {
+func names(d *directory.Metadata) (all []string) {
 	for _, n := range d.Topology().Nodes {
 		all = append(all, n.Name)
 	}
@@ -28,8 +28,8 @@ func names(d *directory.Directory) (all []string) {
 
 // replicas counts the shards of which a node is a member.
 func (s State) replicas(name string) (n int) {
-	for fact := range s.Directory.Live() {
-		if slices.Contains(fact.Members, name) {
+	for entry := range s.Metadata.Live() {
+		if slices.Contains(entry.Members, name) {
 			n++
 		}
 	}
@@ -46,12 +46,12 @@ func (s State) answers(name string) bool {
 // A plan can count on it.
 func (s State) forms(g uint32) bool {
 	id := wire.ShardID(g)
-	return s.Directory.Unused(id) && !slices.ContainsFunc(s.Directory.Shard(id).Members, func(name string) bool { return !s.answers(name) })
+	return s.Metadata.Unused(id) && !slices.ContainsFunc(s.Metadata.Shard(id).Members, func(name string) bool { return !s.answers(name) })
 }
 
 // down returns the nodes that would hold up a step of a shard.
 func (s State) down(g wire.ShardID) []string {
-	down := slices.DeleteFunc(names(s.Directory), s.answers)
+	down := slices.DeleteFunc(names(s.Metadata), s.answers)
 	for _, r := range s.seen(g).Replicas {
 		if !r.TakesPart() && s.answers(r.Node) {
 			down = append(down, r.Node)
@@ -76,7 +76,7 @@ func (s State) far(g wire.ShardID, name string) bool {
 func (s State) leadersSpread() bool {
 	best, leads, most := map[string]int{}, map[string]int{}, 0
 	var members []string
-	for g, name := range s.Directory.Leaders() {
+	for g, name := range s.Metadata.Leaders() {
 		if seen := s.seen(wire.ShardID(g)); name != "" {
 			if s.sick(name) || s.far(wire.ShardID(g), name) {
 				name = seen.Leader

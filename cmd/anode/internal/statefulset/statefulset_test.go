@@ -63,11 +63,11 @@ func TestPending(t *testing.T) {
 }
 
 func TestADrainedNodeRetiresWhenItHasLeftAllShards(t *testing.T) {
-	d := directory.Directory{Shards: []directory.Shard{{Members: []string{"db-3"}}}, Plan: directory.Plan{Drained: []string{"db-3", "db-4"}}}
+	d := directory.Metadata{Shards: []directory.Shard{{Members: []string{"db-3"}}}, Plan: directory.Plan{Drained: []string{"db-3", "db-4"}}}
 	d.Shards = append(d.Shards, directory.Shard{ID: 1, Members: []string{"db-4"}})
-	d.AddSlots(slots.Fact{Shard: 1, Version: 1, Removed: true}) // it keeps its last members
+	d.AddSlots(slots.Entry{Shard: 1, Version: 1, Removed: true}) // it keeps its last members
 	for name, want := range map[string]bool{"db-3": false, "db-4": true, "db-5": false} {
-		dir, file := t.TempDir(), directory.File{Disk: 1, Name: name, Directory: d}
+		dir, file := t.TempDir(), directory.File{Disk: 1, Name: name, Metadata: d}
 		if err := os.WriteFile(filepath.Join(dir, directory.FileName), file.Encode(), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -80,7 +80,7 @@ func TestADrainedNodeRetiresWhenItHasLeftAllShards(t *testing.T) {
 func TestOnlyTheVolumeOfARemovedNodeIsEmptied(t *testing.T) {
 	nodes := []directory.Node{{Name: "db-3", Host: "a", Port: 7000}, directory.Node{Name: "db-4", Host: "b", Port: 7000}.Removal()}
 	for _, n := range nodes {
-		dir, file := t.TempDir(), directory.File{Disk: 1, Name: n.Name, Directory: directory.Directory{Nodes: nodes}}
+		dir, file := t.TempDir(), directory.File{Disk: 1, Name: n.Name, Metadata: directory.Metadata{Nodes: nodes}}
 		for name, content := range map[string][]byte{directory.FileName: file.Encode(), "promise-0": nil, "lost+found": nil} {
 			if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
 				t.Fatal(err)

@@ -57,7 +57,7 @@ func retired(dataDir string) bool {
 		return false
 	}
 	file, err := directory.Decode(b)
-	own, _ := file.Directory.Node(file.Name)
-	member := slices.ContainsFunc(slices.Collect(file.Directory.Live()), func(s directory.Shard) bool { return slices.Contains(s.Members, file.Name) })
-	return err == nil && (own.Removed || !member && slices.Contains(file.Directory.Plan.Drained, file.Name))
+	own, _ := file.Metadata.Node(file.Name)
+	member := slices.ContainsFunc(slices.Collect(file.Metadata.Live()), func(s directory.Shard) bool { return slices.Contains(s.Members, file.Name) })
+	return err == nil && (own.Removed || !member && slices.Contains(file.Metadata.Plan.Drained, file.Name))
 }

@@ -59,7 +59,7 @@ func TestEachRuleIsNeeded(t *testing.T) {
 
 // Any owner is safe for a slot without keys, but the operator expects the layout to stay.
 func TestSlotsStayIfAllShardsLoseEverything(t *testing.T) {
-	for _, without := range []rule{"", blankCopyYields, heirByFact} {
+	for _, without := range []rule{"", blankCopyYields, heirByEntry} {
 		stayed := true
 		for seed := range 30 {
 			w := newWorld(seed, without)
@@ -67,13 +67,13 @@ func TestSlotsStayIfAllShardsLoseEverything(t *testing.T) {
 			before := w.published
 			for _, g := range w.shards {
 				w.lose(g, 1)
-				g.directory = before
+				g.metadata = before
 			}
 			if w.settle(); w.failure != "" {
 				t.Fatalf("seed %d without the rule %q: %s", seed, without, w.failure)
 			}
 			for _, g := range w.shards {
-				stayed = stayed && g.slots == before.facts[g.id].slots
+				stayed = stayed && g.slots == before.entries[g.id].slots
 			}
 		}
 		if stayed != (without == "") {

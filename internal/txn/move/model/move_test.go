@@ -11,11 +11,11 @@ type move struct {
 func (s *state) newVersion() { s.version, s.changed = s.op, s.clock }
 
 func (w *world) offer(g *shard) {
-	of, target := g.slots&set(w.Uint32()|w.Uint32()), w.IntN(g.directory.shards)
+	of, target := g.slots&set(w.Uint32()|w.Uint32()), w.IntN(g.metadata.shards)
 	if g.unsure || g.out.slots != 0 || of == 0 || target == g.id {
 		return
 	}
-	w.published.planned, g.directory.planned = true, true
+	w.published.planned, g.metadata.planned = true, true
 	w.apply(g, func() { g.out = move{number: g.op, attempt: g.op, peer: target, slots: of} })
 }
 
@@ -58,7 +58,7 @@ func (w *world) finish(g *shard, m move) {
 // drive is the leader of a source.
 func (w *world) drive(g *shard) {
 	m, batch := g.out, g.keys
-	switch target := g.directory.facts[m.peer]; {
+	switch target := g.metadata.entries[m.peer]; {
 	case m.slots == 0:
 	case target.sources[g.id] >= m.number && (target.removed || !w.follows(finishByReply)):
 		w.finish(g, m)

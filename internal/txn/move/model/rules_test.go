@@ -5,7 +5,7 @@ type rule string
 
 const (
 	// At a loss, the shard learns of any plan, of all shards, and whether it is removed.
-	freshDirectory rule = "fresh-directory"
+	freshMetadata rule = "fresh-directory"
 	// A copy that has retired never becomes unsure.
 	retiredStaysSure rule = "retired-stays-sure"
 	// An unsure shard refuses batches.
@@ -59,7 +59,7 @@ const (
 	// Otherwise it has none.
 	blankCopyYields rule = "blank-copy-yields"
 	// Without a claim, the directory decides.
-	heirByFact rule = "heir-by-fact"
+	heirByEntry rule = "heir-by-fact"
 	// The last unsure shard gets the rest.
 	heirOfRest rule = "heir-of-rest"
 	// Own fences all attempts from before the answers.
@@ -73,7 +73,7 @@ const (
 // firstSeeds says where the search for a failure without each rule begins. If the model changes,
 // the search takes longer, and the test prints the new seeds with -v.
 var firstSeeds = map[rule]int{
-	freshDirectory:     0,
+	freshMetadata:      0,
 	retiredStaysSure:   5785,
 	unsureTakesNothing: 29,
 	finishByReply:      145,

@@ -12,7 +12,7 @@ type survey struct {
 
 // ask is the leader of an unsure shard.
 func (w *world) ask(g *shard) {
-	if !g.directory.planned {
+	if !g.metadata.planned {
 		w.propose(g, func() bool { return g.unsure }, func() {
 			g.unsure = false
 			w.note(g, "confirms", g.slots)
@@ -21,7 +21,7 @@ func (w *world) ask(g *shard) {
 		return
 	}
 	if g.survey == nil || g.survey.voided != g.voided && w.follows(voidRounds) {
-		g.survey = &survey{voided: g.voided, shards: g.directory.shards, present: &round{}}
+		g.survey = &survey{voided: g.voided, shards: g.metadata.shards, present: &round{}}
 	}
 	s := g.survey
 	if !w.collect(g, s) {
@@ -50,13 +50,13 @@ func (w *world) collect(g *shard, s *survey) bool {
 		case other == g:
 			own := g.state
 			r[i] = &own
-		case g.directory.facts[i].removed:
-			r[i] = &state{fact: g.directory.facts[i], clock: g.directory.facts[i].changed}
+		case g.metadata.entries[i].removed:
+			r[i] = &state{entry: g.metadata.entries[i], clock: g.metadata.entries[i].changed}
 		default:
 			complete = false
 			w.send(other, surveys, func() {
 				w.logSurvey(other, g.id, generation)
-				answer, shards := other.state, other.directory.shards
+				answer, shards := other.state, other.metadata.shards
 				w.send(g, answers, func() {
 					if !w.follows(freshAnswers) {
 						s.present[i] = &answer
@@ -126,7 +126,7 @@ func (w *world) taken(all []*state, source int) bool {
 
 // heir returns the unsure shard that gets a free slot: the one whose copy had it last, or else the
 // one that the directory names, or else the last one.
-func (w *world) heir(d *directory, all []*state, slot int) int {
+func (w *world) heir(d *metadata, all []*state, slot int) int {
 	heir, best := -1, 0
 	for i, a := range all {
 		rank := 0
@@ -139,7 +139,7 @@ func (w *world) heir(d *directory, all []*state, slot int) int {
 			}
 		case a.released().has(slot) && w.follows(heirReleased):
 			rank = 2 + 2*a.out.released
-		case d.facts[i].slots.has(slot) && w.follows(heirByFact):
+		case d.entries[i].slots.has(slot) && w.follows(heirByEntry):
 			rank = 1
 		case !w.follows(heirOfRest):
 			continue
@@ -167,7 +167,7 @@ func (w *world) own(g *shard, all []*state) {
 		}
 	}
 	for slot := range slotCount {
-		if free.has(slot) && w.heir(&g.directory, all, slot) == g.id {
+		if free.has(slot) && w.heir(&g.metadata, all, slot) == g.id {
 			share |= 1 << slot
 		}
 	}

@@ -30,8 +30,8 @@ func (k keys) with(of set, from keys) keys {
 	return k
 }
 
-// fact is what a shard publishes.
-type fact struct {
+// entry is what a shard publishes.
+type entry struct {
 	version, changed int
 	slots            set
 	sources          [maxShards]int // the last move that it has taken from each shard
@@ -39,7 +39,7 @@ type fact struct {
 }
 
 type state struct {
-	fact
+	entry
 	op, clock int
 	unsure    bool
 	keys      keys
@@ -51,34 +51,34 @@ type state struct {
 
 func (s *state) generation() int { return s.op / opsPerGeneration }
 
-type directory struct {
+type metadata struct {
 	planned bool // a plan has named slots
 	shards  int
-	facts   [maxShards]fact
+	entries [maxShards]entry
 }
 
-func (d *directory) add(g int, f fact) {
-	if !d.facts[g].removed && f.version > d.facts[g].version || f.removed {
-		d.facts[g] = f
+func (d *metadata) add(g int, f entry) {
+	if !d.entries[g].removed && f.version > d.entries[g].version || f.removed {
+		d.entries[g] = f
 	}
 }
 
-func (d *directory) merge(other *directory) {
+func (d *metadata) merge(other *metadata) {
 	d.planned, d.shards = d.planned || other.planned, max(d.shards, other.shards)
-	for g, f := range other.facts {
+	for g, f := range other.entries {
 		d.add(g, f)
 	}
 }
 
 type shard struct {
 	state
-	id, skew  int
-	log       []state
-	directory directory
-	survey    *survey
+	id, skew int
+	log      []state
+	metadata metadata
+	survey   *survey
 }
 
-func (g *shard) deleted() bool { return g.directory.facts[g.id].removed }
+func (g *shard) deleted() bool { return g.metadata.entries[g.id].removed }
 
 // A lane is a kind of message. The network holds back some lanes of some shards for a long time.
 type lane int
@@ -109,8 +109,8 @@ type world struct {
 	*rand.Rand
 	without   rule
 	shards    []*shard
-	founding  directory
-	published directory // all that any node knows
+	founding  metadata
+	published metadata // all that any node knows
 	network   []message
 	held      [maxShards][lanes]bool
 	truth     [slotCount]stored
@@ -125,7 +125,7 @@ func newWorld(seed int, without rule) *world {
 	w := &world{Rand: rand.New(rand.NewPCG(uint64(seed), 0)), without: without, counts: map[string]int{}}
 	w.founding.shards = 1 + w.IntN(maxShards)
 	for slot := range slotCount {
-		w.founding.facts[slot%w.founding.shards].slots |= 1 << slot
+		w.founding.entries[slot%w.founding.shards].slots |= 1 << slot
 	}
 	w.published = w.founding
 	for range w.founding.shards {
@@ -137,7 +137,7 @@ func newWorld(seed int, without rule) *world {
 func (w *world) addShard() {
 	g := &shard{id: len(w.shards), skew: w.IntN(2000)}
 	w.published.shards = max(w.published.shards, g.id+1)
-	g.fact, g.directory = w.founding.facts[g.id], w.published
+	g.entry, g.metadata = w.founding.entries[g.id], w.published
 	g.log, w.shards = []state{g.state}, append(w.shards, g)
 }
 
@@ -215,15 +215,15 @@ func (w *world) write(g *shard) {
 
 // lose accepts a loss, after which a shard has the first states of its log.
 func (w *world) lose(g *shard, kept int) {
-	if w.follows(freshDirectory) && w.published.facts[g.id].removed {
+	if w.follows(freshMetadata) && w.published.entries[g.id].removed {
 		return
 	}
 	if w.IntN(2) == 0 {
-		g.directory = w.founding
-		g.directory.shards, g.directory.planned = max(w.founding.shards, g.id+1), g.id >= w.founding.shards
+		g.metadata = w.founding
+		g.metadata.shards, g.metadata.planned = max(w.founding.shards, g.id+1), g.id >= w.founding.shards
 	}
-	if w.follows(freshDirectory) {
-		g.directory.planned, g.directory.shards = w.published.planned, w.published.shards
+	if w.follows(freshMetadata) {
+		g.metadata.planned, g.metadata.shards = w.published.planned, w.published.shards
 	}
 	w.note(g, "loses", len(g.log)-kept, "ops, back to", g.log[kept-1].slots)
 	next := g.generation() + 1
@@ -271,10 +271,10 @@ func (w *world) step() {
 	case g.deleted():
 	case w.IntN(10) == 0:
 		if !g.unsure {
-			w.published.add(g.id, g.fact)
+			w.published.add(g.id, g.entry)
 		}
 		if w.IntN(3) == 0 {
-			g.directory.merge(&w.published)
+			g.metadata.merge(&w.published)
 		}
 	case g.unsure:
 		w.ask(g)
@@ -302,7 +302,7 @@ func (w *world) settle() {
 		for _, g := range w.shards {
 			if !g.deleted() {
 				owned |= g.slots
-				busy = busy || g.unsure || g.out.slots != 0 || w.published.facts[g.id] != g.fact || g.removed
+				busy = busy || g.unsure || g.out.slots != 0 || w.published.entries[g.id] != g.entry || g.removed
 			}
 		}
 		if w.failure != "" || !busy && owned == allSlots {
