@@ -41,9 +41,9 @@ type Config struct {
 	// returns frames as they came.
 	Decrypts bool
 	// With a NoteMaster, the programs record only encrypted proposals, and otherwise only plaintext
-	// proposals. They derive the key for each MAC from it, the proposal's ticket and Founding.
+	// proposals. They derive the key for each MAC from it, the proposal's ticket and Bootstrap.
 	NoteMaster [wire.KeySize]byte
-	Founding   uint64
+	Bootstrap  uint64
 	// Proposals lets a follower's programs record proposals, too, except those with a cell in
 	// Taken.
 	Proposals bool
@@ -104,7 +104,7 @@ func (s *Slot) configure(half int, g armGeneration, r *record) {
 }
 
 func (c *Config) clientKeys() kernelClientKeys {
-	return kernelClientKeys{ClientKey: keyWords(c.ClientKey), NoteMaster: keyWords(c.NoteMaster), Founding: c.Founding}
+	return kernelClientKeys{ClientKey: keyWords(c.ClientKey), NoteMaster: keyWords(c.NoteMaster), Bootstrap: c.Bootstrap}
 }
 
 func keyWords(key [wire.KeySize]byte) [2]uint64 {

@@ -144,7 +144,7 @@ func (w *twins) config(self wire.ReplicaID) Config {
 		c.ClientKey = [wire.KeySize]byte{}
 	}
 	if c.Decrypts = w.rng.IntN(4) != 0; w.rng.IntN(2) == 0 {
-		c.NoteMaster, c.Founding = [wire.KeySize]byte{byte(w.rng.IntN(2)), 15: 1}, w.rng.Uint64()
+		c.NoteMaster, c.Bootstrap = [wire.KeySize]byte{byte(w.rng.IntN(2)), 15: 1}, w.rng.Uint64()
 	}
 	for w.rng.IntN(3) == 0 {
 		c.Taken = append(c.Taken, w.cell())
@@ -158,7 +158,7 @@ func (w *twins) cell() wire.Cell { return wire.CellMask - wire.Cell(w.rng.IntN(8
 func toModel(c Config) model.Config {
 	m := model.Config{Cluster: c.Cluster, View: c.View, Self: c.Self, Leader: c.Leader, Key: wire.NewKey(c.Key),
 		ClientKey: wire.NewKey(c.ClientKey), Proposals: c.Proposals, Taken: c.Taken,
-		Decrypts: c.Decrypts, NoteMaster: wire.NewKey(c.NoteMaster), Founding: c.Founding,
+		Decrypts: c.Decrypts, NoteMaster: wire.NewKey(c.NoteMaster), Bootstrap: c.Bootstrap,
 		ProofKey: wire.NewKey(c.ProofKey), AnswerBytes: c.AnswerBytes}
 	for _, member := range c.Members {
 		m.Members = append(m.Members, model.Member(member))
@@ -467,7 +467,7 @@ func (w *twins) addTicket(f *wire.Frame, c Config) [wire.KeySize]byte {
 	added := binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(t.Credential)), t.Random)
 	added = append(added, make([]byte, sealing.NodeOverhead)...)
 	f.Flags, f.Body = wire.FlagEncrypted, slices.Insert(f.Body, min(ticketAt-wire.HeaderSize, len(f.Body)), added...)
-	return sealing.NoteKey(sealing.TicketKey(wire.NewKey(c.NoteMaster), t), c.Founding).Bytes()
+	return sealing.NoteKey(sealing.TicketKey(wire.NewKey(c.NoteMaster), t), c.Bootstrap).Bytes()
 }
 
 func (w *twins) acceptedFrame(p *pair) wire.Frame {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	testFounding = 0xf0
+	testBootstrap = 0xf0
 	// ticketAt is the offset of the ticket in an encrypted proposal.
 	ticketAt = wire.HeaderSize + 40
 )
@@ -24,9 +24,9 @@ var testKeyFile = wire.Keys{Replica: wire.NewKey(testKey), Client: wire.NewKey(t
 func encryptedFollower(t *testing.T, change func(*Config)) (*Kernel, *Slot, Config, *sealing.Keys) {
 	k := loadKernelFor(t, Options{LogSlots: 64})
 	s, c := open(t, k, Key{replicaAddr(1), testShard}), testConfig(3, 1)
-	keys := sealing.ForNode(testKeyFile, wire.EncryptionRequired).Founded(testFounding)
+	keys := sealing.ForNode(testKeyFile, wire.EncryptionRequired).Bootstrapped(testBootstrap)
 	c.Proposals, c.ClientKey = true, testClientKey
-	c.Decrypts, c.NoteMaster, c.Founding = true, keys.NoteMaster().Bytes(), testFounding
+	c.Decrypts, c.NoteMaster, c.Bootstrap = true, keys.NoteMaster().Bytes(), testBootstrap
 	change(&c)
 	if err := s.Arm(c, 0); err != nil {
 		t.Fatal(err)
@@ -43,9 +43,9 @@ func encrypt(t *testing.T, keys *sealing.Keys, f wire.Frame) []byte {
 }
 
 // loggedIn returns the keys of a client that has logged in at a node with a key file.
-func loggedIn(file wire.Keys, founding uint64) *sealing.Keys {
+func loggedIn(file wire.Keys, bootstrap uint64) *sealing.Keys {
 	l, _ := sealing.ForNode(file, wire.EncryptionOn).Issue(0xbeef, file.Client, 1<<40)
-	return sealing.ForClient(l).Founded(founding)
+	return sealing.ForClient(l).Bootstrapped(bootstrap)
 }
 
 // drainedFrames returns what a slot has stored, decrypted.
@@ -96,7 +96,7 @@ func TestEncryptedEntriesNeedAReader(t *testing.T) {
 }
 
 func TestEncryptedProposals(t *testing.T) {
-	client, f := loggedIn(testKeyFile, testFounding), hostile.Propose(1)
+	client, f := loggedIn(testKeyFile, testBootstrap), hostile.Propose(1)
 	otherMaster := wire.Keys{Replica: testKeyFile.Replica, Client: wire.NewKey([wire.KeySize]byte{7})}
 	// A user has the note key of its own ticket only, and names another credential or login.
 	borrowed := func(at int) []byte {
@@ -107,8 +107,8 @@ func TestEncryptedProposals(t *testing.T) {
 	}
 	refused := map[string][]byte{
 		"in clear":           seal(Config{Key: testClientKey}, f),
-		"another master":     encrypt(t, loggedIn(otherMaster, testFounding), f),
-		"another founding":   encrypt(t, loggedIn(testKeyFile, testFounding+1), f),
+		"another master":     encrypt(t, loggedIn(otherMaster, testBootstrap), f),
+		"another founding":   encrypt(t, loggedIn(testKeyFile, testBootstrap+1), f),
 		"another credential": borrowed(0),
 		"another login":      borrowed(15),
 	}
@@ -135,15 +135,15 @@ func TestEncryptedProposals(t *testing.T) {
 }
 
 func noteKeyOf(t wire.Ticket) wire.Key {
-	return sealing.NoteKey(sealing.TicketKey(sealing.ForNode(testKeyFile, wire.EncryptionOn).NoteMaster(), t), testFounding)
+	return sealing.NoteKey(sealing.TicketKey(sealing.ForNode(testKeyFile, wire.EncryptionOn).NoteMaster(), t), testBootstrap)
 }
 
 // With encryption off the note master is zero. Anybody can derive keys from that.
 func TestNoEncryptedProposalsWithoutANoteMaster(t *testing.T) {
 	k, _, _, _ := encryptedFollower(t, func(c *Config) { c.NoteMaster = [wire.KeySize]byte{} })
-	client := loggedIn(testKeyFile, testFounding)
+	client := loggedIn(testKeyFile, testBootstrap)
 	b := encrypt(t, client, hostile.Propose(1))
-	sealing.NoteKey(sealing.TicketKey(wire.Key{}, client.Ticket()), testFounding).Seal(b)
+	sealing.NoteKey(sealing.TicketKey(wire.Key{}, client.Ticket()), testBootstrap).Seal(b)
 	if v, _ := hooks[0].run(t, k, packet(clientAddr, replicaAddr(1), b)); v != model.Pass {
 		t.Errorf("verdict %d", v)
 	}

@@ -17,7 +17,7 @@ type kernelClientKeys struct {
 	_          structs.HostLayout
 	ClientKey  [2]uint64
 	NoteMaster [2]uint64
-	Founding   uint64
+	Bootstrap  uint64
 }
 
 type kernelConfig struct {

@@ -10,15 +10,15 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// labelled returns c as a node without keys has it. Founding 0 is an earlier version.
-func labelled(c Config, founding uint64) Config {
-	c.Key = wire.Keys{}.Founded(founding).Replica.Bytes()
+// labelled returns c as a node without keys has it. Bootstrap 0 is an earlier version.
+func labelled(c Config, bootstrap uint64) Config {
+	c.Key = wire.Keys{}.Bootstrapped(bootstrap).Replica.Bytes()
 	return c
 }
 
-// Without keys, the programs acknowledge and count the frames of their own founding and those of
+// Without keys, the programs acknowledge and count the frames of their own bootstrap and those of
 // earlier versions, which have no label.
-func TestLabelsKeepFoundingsApart(t *testing.T) {
+func TestLabelsKeepBootstrapsApart(t *testing.T) {
 	const own, other = 7, 8
 	for _, h := range hooks {
 		t.Run(h.name, func(t *testing.T) {
@@ -29,10 +29,10 @@ func TestLabelsKeepFoundingsApart(t *testing.T) {
 			if v, _ := h.run(t, k, toFollower(accept(labelled(c, other), testShard, 5, nil))); v != model.Pass {
 				t.Errorf("an entry of another founding: verdict %d", v)
 			}
-			for i, founding := range []uint64{own, 0} {
-				v, out := h.run(t, k, toFollower(accept(labelled(c, founding), testShard, wire.Op(5+i), nil)))
+			for i, bootstrap := range []uint64{own, 0} {
+				v, out := h.run(t, k, toFollower(accept(labelled(c, bootstrap), testShard, wire.Op(5+i), nil)))
 				if label := binary.LittleEndian.Uint64(out[len(out)-8:]); v != model.Answer || label != own {
-					t.Errorf("an entry with label %d: verdict %d, label %d", founding, v, label)
+					t.Errorf("an entry with label %d: verdict %d, label %d", bootstrap, v, label)
 				}
 			}
 
@@ -42,10 +42,10 @@ func TestLabelsKeepFoundingsApart(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, ack := range []struct {
-				founding   uint64
+				bootstrap  uint64
 				op, chosen wire.Op
 			}{{own, 1, 1}, {other, 2, 1}, {0, 3, 3}} {
-				if h.run(t, k, toLeader(labelled(c, ack.founding), 1, ack.op)); s.Chosen() != ack.chosen {
+				if h.run(t, k, toLeader(labelled(c, ack.bootstrap), 1, ack.op)); s.Chosen() != ack.chosen {
 					t.Errorf("%+v: op %d is chosen", ack, s.Chosen())
 				}
 			}

@@ -56,7 +56,7 @@ var noticing = map[string]string{
 	"log-dropped":       fences,
 	"c-answer-lost":     fences,
 	"c-unfenced":        fences,
-	"c-any-label":       "TestLabelsKeepFoundingsApart",
+	"c-any-label":       "TestLabelsKeepBootstrapsApart",
 	"c-exactly-f":       "TestMoreThanAQuorumChooses",
 	"c-no-limit":        twinned,
 	"c-absolute-ops":    twinned,

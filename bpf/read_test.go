@@ -28,7 +28,7 @@ var testTimes = readcache.Times{Until: forEver, ProofStep: testStep}
 // readConfig is the configuration of a leader whose clients have logged in.
 func readConfig(f *family) Config {
 	c := f.config(testConfig(3, 0))
-	c.ClientKey, c.NoteMaster, c.Founding = testClientKey, [wire.KeySize]byte{7, 15: 1}, 11
+	c.ClientKey, c.NoteMaster, c.Bootstrap = testClientKey, [wire.KeySize]byte{7, 15: 1}, 11
 	c.ProofKey, c.AnswerBytes = [wire.KeySize]byte{5, 15: 5}, testLimit
 	return c
 }
@@ -50,7 +50,7 @@ func (r *cachedRead) key(c *Config) wire.Key {
 	if r.ticket.Clear() {
 		return wire.NewKey(c.ClientKey)
 	}
-	return sealing.NoteKey(sealing.TicketKey(wire.NewKey(c.NoteMaster), r.ticket), c.Founding)
+	return sealing.NoteKey(sealing.TicketKey(wire.NewKey(c.NoteMaster), r.ticket), c.Bootstrap)
 }
 
 func (r *cachedRead) frame(c *Config) wire.Frame {

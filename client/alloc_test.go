@@ -173,7 +173,7 @@ func (e *echo) answer(f *wire.Frame) {
 		e.t.Errorf("the client asks for %v", f.Kind)
 		return
 	}
-	e.frame = wire.Frame{Header: wire.Header{Kind: kind, Cluster: 77, Shard: f.Shard, View: f.View, Op: theFounding}, Body: e.body}
+	e.frame = wire.Frame{Header: wire.Header{Kind: kind, Cluster: 77, Shard: f.Shard, View: f.View, Op: theBootstrap}, Body: e.body}
 	must(e.t, e.out.Put(e.Local(), &e.frame, wire.Key{}))
 }
 

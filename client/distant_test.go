@@ -42,7 +42,7 @@ type farClient struct {
 	trip time.Duration
 }
 
-var distantKeys = wire.Keys{Client: wire.NewKey(testKey), Replica: wire.NewKey([wire.KeySize]byte{4})}.Founded(theFounding)
+var distantKeys = wire.Keys{Client: wire.NewKey(testKey), Replica: wire.NewKey([wire.KeySize]byte{4})}.Bootstrapped(theBootstrap)
 
 // sites has what differs from equal distances, and from async.
 type sites struct {

@@ -79,8 +79,8 @@ const fakeReplicas = 3
 // patience is for what takes milliseconds on a machine that is not busy.
 const patience = time.Minute
 
-// theFounding is the founding number of the clusters in these tests.
-const theFounding = 4711
+// theBootstrap is the bootstrap number of the clusters in these tests.
+const theBootstrap = 4711
 
 // discoveryAddr is the base port of the first node.
 const discoveryAddr = "10.0.0.1:7000"
@@ -128,7 +128,7 @@ func (f *fake) openDiscovery() {
 					if fr.Kind != wire.KindTopology {
 						return
 					}
-					reply := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, View: fr.View, Op: theFounding},
+					reply := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, View: fr.View, Op: theBootstrap},
 						Body: txn.TopologyReplyBody.Append(nil, &txn.TopologyReply{Topology: f.topology})}
 					_ = out.Put(d.Addr, &reply, key)
 				})
@@ -170,7 +170,7 @@ func clock() wire.Time { return wire.Time(time.Now().UnixNano()) }
 
 // serve is one replica.
 func (f *fake) serve(g *fakeShard, self wire.ReplicaID, conn transport.Conn) {
-	keys := wire.Keys{Client: wire.NewKey(testKey)}.Founded(theFounding)
+	keys := wire.Keys{Client: wire.NewKey(testKey)}.Bootstrapped(theBootstrap)
 	out := transport.NewOutbox(0)
 	in := make([]transport.Datagram, 64)
 	for {
@@ -242,7 +242,7 @@ func (f *fake) reply(g *fakeShard, self wire.ReplicaID, out *transport.Outbox, r
 	if g.timeless > 0 {
 		g.timeless, frame.Op = g.timeless-1, 0
 	}
-	if err := out.Put(r.To, &frame, wire.NewKey(testKey).Derive("frames", theFounding)); err != nil {
+	if err := out.Put(r.To, &frame, wire.NewKey(testKey).Derive("frames", theBootstrap)); err != nil {
 		f.t.Error(err)
 	}
 }

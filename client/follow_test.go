@@ -105,7 +105,7 @@ func (c *changing) change(members string) {
 func (c *changing) serve(name string, n *changingNode, conn transport.Conn, base bool) {
 	keys, out, in := wire.Keys{Client: wire.NewKey(testKey)}, transport.NewOutbox(0), make([]transport.Datagram, 16)
 	if !base {
-		keys = keys.Founded(theFounding)
+		keys = keys.Bootstrapped(theBootstrap)
 	}
 	for {
 		count, err := conn.Recv(in, time.Second)
@@ -132,11 +132,11 @@ func (c *changing) answer(name string, n *changingNode, f *wire.Frame) (a wire.F
 	var read txn.ReadRequest
 	switch {
 	case f.Kind == wire.KindTopology && txn.TopologyRequestBody.Decode(f.Body, &q) == nil:
-		a.Kind, a.View, a.Op, a.Body = wire.KindTopologyReply, f.View, theFounding, txn.TopologyReplyBody.Append(nil, &c.known)
+		a.Kind, a.View, a.Op, a.Body = wire.KindTopologyReply, f.View, theBootstrap, txn.TopologyReplyBody.Append(nil, &c.known)
 		if n.stale != nil {
 			a.Body = txn.TopologyReplyBody.Append(nil, n.stale)
 		}
-		if n.asked++; f.Op == theFounding && (q.Known == 0 || q.Known == txn.TopologyDigest(a.Body)) {
+		if n.asked++; f.Op == theBootstrap && (q.Known == 0 || q.Known == txn.TopologyDigest(a.Body)) {
 			a.Body = nil
 		} else {
 			n.bodies++

@@ -103,7 +103,7 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 			if err := m.ask(first); err != nil {
 				return ClusterStatus{}, err
 			}
-			if !first && !m.heard && m.d.Founding != 0 {
+			if !first && !m.heard && m.d.Bootstrap != 0 {
 				if servers == nil {
 					servers = m.resolveServers(ctx)
 					limit = limit.Add(m.d.Env().Since(now))
@@ -288,7 +288,7 @@ func (m *Monitor) resolveServers(ctx context.Context) []wire.Addr {
 // answers only one question in each.
 func (m *Monitor) askMetadata(addrs ...wire.Addr) {
 	for _, to := range addrs {
-		_ = m.d.Base.Ask(to, conn.TopologyRequest(m.metadataNonce, m.d.Founding, m.d.Digest)) // the question is repeated
+		_ = m.d.Base.Ask(to, conn.TopologyRequest(m.metadataNonce, m.d.Bootstrap, m.d.Digest)) // the question is repeated
 	}
 }
 
@@ -298,14 +298,14 @@ func (m *Monitor) readMetadata(frames []wire.Frame) (news bool) {
 	for _, f := range frames {
 		switch {
 		case f.Kind != wire.KindTopologyReply || f.View != m.metadataNonce || f.Op == 0:
-		case m.d.Founding == 0 || uint64(f.Op) == m.d.Founding:
+		case m.d.Bootstrap == 0 || uint64(f.Op) == m.d.Bootstrap:
 			m.heard = true
 			if reply, ok := conn.DecodeTopology(f.Body); ok && reply.Topology.Cluster == m.d.Known.Topology.Cluster {
-				if m.d.Founding != 0 { // otherwise the first node may have been of another founding
+				if m.d.Bootstrap != 0 { // otherwise the first node may have been of another bootstrap
 					reply = m.d.Known.Merge(&reply)
 				}
-				m.d.Founding, m.d.Digest = uint64(f.Op), txn.TopologyDigest(f.Body)
-				m.d.Base.Follow(m.d.Founding)
+				m.d.Bootstrap, m.d.Digest = uint64(f.Op), txn.TopologyDigest(f.Body)
+				m.d.Base.Follow(m.d.Bootstrap)
 				news = m.setNodes(reply) || news
 			}
 		}

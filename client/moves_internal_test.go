@@ -12,8 +12,8 @@ import (
 	"github.com/anodekv/anode/txn/watch"
 )
 
-// MisreadStamp returns a stamp whose text or generations are wrong, or "". Its cluster was founded
-// with two shards, and has four.
+// MisreadStamp returns a stamp whose text or generations are wrong, or "". Its cluster was
+// bootstrapped with two shards, and has four.
 func MisreadStamp() string {
 	l := slots.NewLayout(topology.NewMap(2), 4, nil)
 	for generations, text := range map[string]string{"11xx": "1", "1xxx": "1.x", "111x": "1.1.1", "1100": "1.1.0.0", "xxx2": "x.x.x.2"} {

@@ -24,10 +24,10 @@ import (
 // stamp. So the stamp of the commit that took a lock is a fencing token.
 type Stamp struct {
 	at txn.Stamp
-	// cluster is a part of the cluster's founding number.
+	// cluster is a part of the cluster's bootstrap number.
 	cluster uint32
 	// generations are those of the shards when the stamp was given, as decimal numbers with dots
-	// between them. The last one is that of all further shards of the founding. Later shards are
+	// between them. The last one is that of all further shards of the bootstrap. Later shards are
 	// listed, or unknown.
 	generations string
 	// early is set while the stamp is that of a running transaction, see [StampTo]. It records that
@@ -56,7 +56,7 @@ const unknownGeneration = "x"
 
 // newStamp returns a stamp that some shards have given.
 func (c *Client) newStamp(at txn.Stamp, shards []watch.Shard) Stamp {
-	return Stamp{at: at, cluster: uint32(c.founding), generations: generationsOf(c.conn.Layout(), shards)}
+	return Stamp{at: at, cluster: uint32(c.bootstrap), generations: generationsOf(c.conn.Layout(), shards)}
 }
 
 // generationsOf returns the field generations of a stamp.
@@ -67,8 +67,8 @@ func generationsOf(l *slots.Layout, shards []watch.Shard) string {
 			all[s.ID] = strconv.Itoa(int(s.Generation))
 		}
 	}
-	founded := int(l.Founding().Shards)
-	for n := len(all); n > founded && all[n-1] == unknownGeneration || n > 1 && n <= founded && all[n-1] == all[n-2]; n-- {
+	bootstrapped := int(l.Bootstrap().Shards)
+	for n := len(all); n > bootstrapped && all[n-1] == unknownGeneration || n > 1 && n <= bootstrapped && all[n-1] == all[n-2]; n-- {
 		all = all[:n-1]
 	}
 	return strings.Join(all, ".")
@@ -80,7 +80,7 @@ func (s Stamp) shards(l *slots.Layout) []watch.Shard {
 	shards := make([]watch.Shard, l.Shards())
 	for g := range shards {
 		n, err := strconv.ParseUint(all[min(g, len(all)-1)], 10, 16)
-		listed := g < max(len(all), int(l.Founding().Shards))
+		listed := g < max(len(all), int(l.Bootstrap().Shards))
 		shards[g] = watch.Shard{ID: wire.ShardID(g), Generation: wire.Generation(n), Known: err == nil && listed}
 	}
 	return shards

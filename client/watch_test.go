@@ -341,7 +341,7 @@ func TestWatchRefusesBadInput(t *testing.T) {
 			t.Errorf("the stamp %q: %v", text, err)
 		}
 	}
-	foreign, _ := client.ParseStamp(strings.Replace(now.String(), fmt.Sprintf("-%08x-", theFounding), "-00000001-", 1))
+	foreign, _ := client.ParseStamp(strings.Replace(now.String(), fmt.Sprintf("-%08x-", theBootstrap), "-00000001-", 1))
 	watchAfter(t, db, foreign).fails(client.ErrTooOld)
 	streamOf(t, db.Watch(ctx, client.WatchOptions{Prefix: "\x00p"})).fails(client.ErrReservedKey)
 	streamOf(t, db.Follow(ctx, client.WatchOptions{Prefix: strings.Repeat("k", 5000)})).fails(client.ErrTooLarge)

@@ -257,7 +257,7 @@ func (a *auditor) persisted(h *host, p *Promise) {
 			a.back++
 		}
 		a.demand(p.Incarnation >= h.disk.Incarnation, "replica %d: writes incarnation %d over %d", h.id, p.Incarnation, h.disk.Incarnation)
-		a.demand(is.Stage != Served || is.founder(p.Replica, was.DiskID) || p.Incarnation > a.bound[h.id][is.Epoch],
+		a.demand(is.Stage != Served || is.bootstrapNode(p.Replica, was.DiskID) || p.Incarnation > a.bound[h.id][is.Epoch],
 			"replica %d: returns under incarnation %d, and %d may count yet", h.id, p.Incarnation, a.bound[h.id][is.Epoch])
 	case is.Epoch == was.Epoch:
 		a.demand(p.View > h.disk.View || p.View == h.disk.View && a.g.durability != inMemory, "replica %d: promises view %d after view %d", h.id, p.View, h.disk.View)

@@ -4,8 +4,8 @@ package paxos
 type origin uint8
 
 const (
-	// founded: it is a founder of its generation, and has acknowledged nothing in it.
-	founded origin = iota + 1
+	// bootstrapped: it is a bootstrap node of its generation, and has acknowledged nothing in it.
+	bootstrapped origin = iota + 1
 	// lostState: it has restarted without its complete log.
 	lostState
 	// lostDisk: it has lost its promise, too, and does not know its incarnation.
@@ -31,22 +31,22 @@ func (c *Core) boot() {
 // begin ends the status Forming, and begins the log of this replica in a group that may have
 // served. The first start, a restart without the log, a new disk and a loss of data all end here.
 //
-// A founder takes part at once if it has the log with which the generation begins: an empty one, or
-// its own copy. Any other replica recovers. One with a new disk writes nothing to it until it knows
-// its incarnation, so that a restart in between begins again.
+// A bootstrap node takes part at once if it has the log with which the generation begins: an empty
+// one, or its own copy. Any other replica recovers. One with a new disk writes nothing to it until
+// it knows its incarnation, so that a restart in between begins again.
 func (c *Core) begin(group Formation, why origin) {
 	log, journal, kept := c.log, c.journal, c.recovery.hasLog()
 	if why != lostState {
 		c.formation, c.promised = group, group.first(&c.members)
 	}
-	if why == founded {
+	if why == bootstrapped {
 		if group.Source == (Source{}) && group.Origin.Op == 0 {
 			c.blankStart.in = c.incarnation
 		}
 		c.save()
 	}
 	c.emptyLog()
-	if why == founded && c.openLog(&group.Source) {
+	if why == bootstrapped && c.openLog(&group.Source) {
 		c.become(Normal)
 		c.enterView()
 		return

@@ -95,7 +95,7 @@ func (a *auditor) persistedInChange(h *host, p *Promise) bool {
 	if p.Entered != h.disk.Entered && p.Entered.Op != 0 {
 		entries := audit.entries[is.Epoch]
 		a.demand(!slices.Contains(entries, h.id), "replica %d: enters configuration %s a second time", h.id, epochName(is.Epoch))
-		a.demand(is.founder(p.Replica, is.DiskID), "replica %d: enters with a disk that is not named", h.id)
+		a.demand(is.bootstrapNode(p.Replica, is.DiskID), "replica %d: enters with a disk that is not named", h.id)
 		audit.entries[is.Epoch] = append(entries, h.id)
 		if entries == nil {
 			audit.counts[stepName(len(h.disk.Names), len(p.Names))]++

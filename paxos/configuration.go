@@ -139,7 +139,7 @@ func (f *configuration) noteLater(now Time, k *contact) {
 func (f *configuration) named() bool {
 	l := &f.later
 	return l.start() != 0 && l.lists(f.cfg.Name) && l.formation.Epoch.Generation() == f.formation.Epoch.Generation() &&
-		l.formation.founder(ReplicaID(slices.Index(l.names, f.cfg.Name)), f.formation.DiskID)
+		l.formation.bootstrapNode(ReplicaID(slices.Index(l.names, f.cfg.Name)), f.formation.DiskID)
 }
 
 // planned returns the members that are to follow the present ones, or nil.

@@ -24,7 +24,7 @@ type Core struct {
 	formation Formation
 
 	status     Status
-	founding   uint64 // see [Promise]
+	bootstrap  uint64 // see [Promise]
 	blankStart blankStart
 	// promised is the highest promised view (view-number in VR). lastNormal is the latest view in
 	// which the status was Normal; it determines the content of the log. Invariant: lastNormal <=
@@ -136,7 +136,7 @@ func New(cfg Config, promise Promise, now Time) (*Core, error) {
 // reset makes c the core of a replica that has nothing but its promise.
 func (c *Core) reset(cfg Config, m members, p *Promise, now Time) {
 	*c = Core{cfg: cfg, members: m, now: now, status: Forming, incarnation: p.Incarnation, vector: make([]Incarnation, m.size()),
-		promised: p.View, formation: p.Formation, founding: p.Founding, presence: presence{since: now, ledAt: now}}
+		promised: p.View, formation: p.Formation, bootstrap: p.Bootstrap, presence: presence{since: now, ledAt: now}}
 	c.followers, c.proposals = newTracker(&c.members, &c.cfg), proposals{cfg: &c.cfg}
 	c.conf = configuration{cfg: &c.cfg, members: &c.members, formation: &c.formation, names: p.Names, entered: p.Entered}
 	c.guests = guests{cfg: &c.cfg, strain: &c.presence.strain}

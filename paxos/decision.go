@@ -201,7 +201,7 @@ func (c *Core) carryCopy(held Copy) {
 		}
 	}
 	old := *c
-	c.reset(c.cfg, c.members, &Promise{Incarnation: c.incarnation + 1, Formation: c.formation, Founding: c.founding, Names: c.conf.names, Entered: c.conf.entered}, c.now)
+	c.reset(c.cfg, c.members, &Promise{Incarnation: c.incarnation + 1, Formation: c.formation, Bootstrap: c.bootstrap, Names: c.conf.names, Entered: c.conf.entered}, c.now)
 	c.summary, c.offload.claim = old.summary, old.offload.claim
 	c.carried, c.proposals, c.leases, c.clocks = old.carried, old.proposals.carried(), old.leases, old.clocks
 	c.reads, c.ignored, c.reportedRole, c.presence.ledAt = old.reads, old.ignored, old.reportedRole, old.presence.ledAt

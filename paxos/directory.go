@@ -65,7 +65,7 @@ func (c *Config) place(p *Promise) error {
 	published, own := c.Past.Epoch.Configuration(), p.Formation.Epoch.Configuration()
 	if len(p.Names) == 0 && p.Replica != Guest && published > 0 {
 		// An older version wrote it, and the members have changed since.
-		*p = Promise{Cluster: p.Cluster, Group: p.Group, Incarnation: p.Incarnation, Founding: p.Founding}
+		*p = Promise{Cluster: p.Cluster, Group: p.Group, Incarnation: p.Incarnation, Bootstrap: p.Bootstrap}
 	}
 	switch i := slices.Index(c.Metadata.Members, c.Name); {
 	case p.Formation.DiskID == 0 && i < 0:

@@ -193,7 +193,7 @@ func (c *Core) rebuild(p *Promise) {
 	old, cfg := *c, c.cfg
 	m, _ := membersNamed(p.Names, cfg.Name)
 	cfg.setMembers(&m)
-	p.Founding, p.Formation.Layout = c.founding, cfg.Layout
+	p.Bootstrap, p.Formation.Layout = c.bootstrap, cfg.Layout
 	c.reset(cfg, m, p, c.now)
 	c.summary, c.offload.claim, c.level, c.memoryLimit = old.summary, old.offload.claim, old.level, old.memoryLimit
 	c.proposals, c.leases, c.reads, c.xfer = old.proposals, old.leases, old.reads, old.xfer

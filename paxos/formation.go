@@ -18,8 +18,8 @@ import "github.com/anodekv/anode/paxos/wire"
 //
 // A Formed replica that finds another disk in the place of a member forms again in a new epoch,
 // which voids the earlier attempt. If that attempt has succeeded at other replicas, they report
-// that they have served. The replica is a founder of that group and has acknowledged nothing in it,
-// so it joins.
+// that they have served. The replica is a bootstrap node of that group and has acknowledged nothing
+// in it, so it joins.
 //
 // Every change of a replica's formation starts a new poll with a new nonce. So an answer is never
 // older than the state that it is compared with.
@@ -29,7 +29,7 @@ func (c *Core) startForming() {
 	c.promised = c.formation.first(&c.members)
 	if group := c.formation; c.members.alone() && !c.barred() {
 		group.Stage, group.Members = Served, []uint64{group.DiskID}
-		c.begin(group, founded)
+		c.begin(group, bootstrapped)
 		return
 	}
 	c.startPoll()
@@ -144,14 +144,14 @@ func (c *Core) continueForming(a *formAnswer) {
 				c.learnIncarnation(ReplicaID(r), a.incarnation)
 			}
 		}
-		c.begin(next, founded)
+		c.begin(next, bootstrapped)
 	case ok:
 		c.form(next)
 	}
 }
 
-// joinServed joins a group that has served. A founder that has acknowledged nothing in this epoch
-// may begin as the others did. Any other new disk replaces a lost one.
+// joinServed joins a group that has served. A bootstrap node that has acknowledged nothing in this
+// epoch may begin as the others did. Any other new disk replaces a lost one.
 func (c *Core) joinServed(a *formAnswer) {
 	group := a.Formation
 	group.DiskID, group.Layout = c.formation.DiskID, c.cfg.Layout
@@ -159,9 +159,9 @@ func (c *Core) joinServed(a *formAnswer) {
 	case c.dropsKeptLog(group.Epoch):
 	case c.HoldsCopy() && group.Source.Replica == c.cfg.Self && !c.copies().canMerge(&c.formation.Source):
 		// It has restarted, and asks again.
-	case group.founder(c.cfg.Self, group.DiskID):
+	case group.bootstrapNode(c.cfg.Self, group.DiskID):
 		c.learnVector(a.Vector)
-		c.begin(group, founded)
+		c.begin(group, bootstrapped)
 	default:
 		c.begin(group, lostDisk)
 	}

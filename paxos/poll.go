@@ -97,7 +97,7 @@ func (p *formPoll) secondRound(m *members, own Formation) (next Formation, ok bo
 	for _, r := range m.others() {
 		switch a := p.answers[r]; {
 		case own.Source.absent(r):
-		case a != nil && !own.founder(r, a.Formation.DiskID):
+		case a != nil && !own.bootstrapNode(r, a.Formation.DiskID):
 			e, ok := own.Epoch.Next()
 			return own.attempt(e, own.Source), ok
 		case a == nil || a.Formation.Stage != Formed || !own.sameGroup(&a.Formation):

@@ -40,15 +40,15 @@ type Formation struct {
 	LossEpoch Epoch
 	Stage     Stage
 	// Members are the disk IDs of all replicas, by replica, since the stage is Formed. These
-	// replicas are the founders. A founder that has not served in this epoch has acknowledged
-	// nothing in it.
+	// replicas are the bootstrap nodes. A bootstrap node that has not served in this epoch has
+	// acknowledged nothing in it.
 	Members []uint64
 	// Layout is the [Config.Layout] of the replica, or 0.
 	Layout uint64
 	// Source names the copy with which the group begins after a loss. The zero Source is none.
 	Source Source
 	// Origin is the change of members with which the epoch began, if it did. The named disks are
-	// then the founders.
+	// then the bootstrap nodes.
 	Origin Origin
 }
 
@@ -56,8 +56,8 @@ type Formation struct {
 // configured one.
 var ErrOtherLayout = errors.New("paxos: the layout of the cluster cannot be changed")
 
-// founder reports whether the disk is one of those with which the group was formed.
-func (ch *Formation) founder(r ReplicaID, diskID uint64) bool {
+// bootstrapNode reports whether the disk is one of those with which the group was formed.
+func (ch *Formation) bootstrapNode(r ReplicaID, diskID uint64) bool {
 	return len(ch.Members) > int(r) && ch.Members[r] == diskID
 }
 
@@ -78,7 +78,7 @@ func (ch *Formation) newerThan(other *Formation) bool {
 	case ch.DiskID != other.DiskID || ch.LossEpoch != other.LossEpoch:
 		return false
 	case ch.Stage == Served || other.Stage == Served:
-		return other.Stage != Served // a founder returns from attempts in later epochs to the group that serves
+		return other.Stage != Served // a bootstrap node returns from attempts in later epochs to the group that serves
 	case ch.Epoch != other.Epoch:
 		return ch.Epoch > other.Epoch
 	}
@@ -168,7 +168,7 @@ func (c *Core) hasOtherLayout(m *Message, theirs *Formation) bool {
 func (c *Core) save() {
 	c.formation.Layout = c.cfg.Layout
 	c.out.Persist = &Promise{Cluster: c.cfg.Cluster, Group: c.cfg.Group, Replica: c.cfg.Self,
-		Incarnation: c.incarnation, View: c.promised, Formation: c.formation, Founding: c.founding,
+		Incarnation: c.incarnation, View: c.promised, Formation: c.formation, Bootstrap: c.bootstrap,
 		Names: c.conf.names, Entered: c.conf.entered, BlankIn: c.blankStart.in}
 	if c.conf.learner() {
 		c.out.Persist.Replica = Guest

@@ -76,7 +76,7 @@ func (rec *recoveryState) noticeView(v View) bool {
 // replica that has acknowledged nothing in this epoch needs only a leader.
 func (rec *recoveryState) source(m *members) (ReplicaID, *recoverAnswer) {
 	from := m.leader(rec.highest)
-	enough := rec.origin == founded || m.majority(func(r ReplicaID) bool { return rec.replies[r] != nil })
+	enough := rec.origin == bootstrapped || m.majority(func(r ReplicaID) bool { return rec.replies[r] != nil })
 	if a := rec.replies[from]; enough && a != nil && a.view == rec.highest {
 		return from, a
 	}

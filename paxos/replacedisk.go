@@ -3,9 +3,9 @@ package paxos
 // Recovery after the loss of a disk. The replica recovers like one that has restarted, but does not
 // know its incarnation. Messages of earlier incarnations may still be on their way, and would count
 // unless the new incarnation is higher. Every incarnation that ever bound the replica was known to
-// f+1 others before: a recovery needs their answers, and founders learn each other's when they
-// form. So the replica asks for the crash vectors of f+1 replicas that have their state, and takes
-// a higher one than all of them.
+// f+1 others before: a recovery needs their answers, and bootstrap nodes learn each other's when
+// they form. So the replica asks for the crash vectors of f+1 replicas that have their state, and
+// takes a higher one than all of them.
 //
 // It is the next multiple of 65,536. With a journal a replica takes part again as soon as it has
 // restarted, so its last incarnations may be known to fewer replicas, or to none that answers.

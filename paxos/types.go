@@ -218,9 +218,9 @@ type Promise struct {
 	View View
 	// Formation identifies the disk and the generation of the group.
 	Formation Formation
-	// Founding is the founding number of the cluster, from which the keys of frames are derived; 0
-	// if it has none. A core only stores it.
-	Founding uint64
+	// Bootstrap is the bootstrap number of the cluster, from which the keys of frames are derived;
+	// 0 if it has none. A core only stores it.
+	Bootstrap uint64
 	// Vector has the known incarnations of all replicas, if the replica has a journal and the group
 	// has served. Another generation begins with new ones.
 	Vector []Incarnation

@@ -19,7 +19,7 @@ const MembersChanged = "the members have changed: restart the program"
 // TopologyRequest asks a node for the layout of its cluster. It is the only request that needs no
 // cluster ID.
 type TopologyRequest struct {
-	// Known is the [TopologyDigest] of an earlier reply, or 0. A client that names the founding
+	// Known is the [TopologyDigest] of an earlier reply, or 0. A client that names the bootstrap
 	// number gets a reply without a body, unless Known is set and the body has another digest.
 	Known uint64
 }
@@ -35,10 +35,10 @@ type TopologyReply struct {
 	Epochs []wire.Epoch
 	// Versions has the version of the address of each of Topology.Nodes.
 	Versions []NodeVersion
-	// Founded is the number of shards at the founding, and Slots has the owners of the slots, if
-	// the map has [topology.ReshardedVersion]. A removed shard has no members.
-	Founded uint32
-	Slots   slots.Entries
+	// Bootstrapped is the number of shards at the bootstrap, and Slots has the owners of the slots,
+	// if the map has [topology.ReshardedVersion]. A removed shard has no members.
+	Bootstrapped uint32
+	Slots        slots.Entries
 }
 
 // NodeVersion orders the addresses that a node has had. Its fields are compared in their order.
@@ -72,14 +72,14 @@ func (r *TopologyReply) node(name string) (n topology.Node, v NodeVersion, ok bo
 	return r.Topology.Nodes[i], v, true
 }
 
-// Merge returns what is known after another reply of the same founding. The members of each shard
+// Merge returns what is known after another reply of the same bootstrap. The members of each shard
 // come from the later epoch, and each address from the higher version. So a node that is behind
 // takes nothing back. A node that the other reply lacks is dropped, unless it is a member or that
 // reply is behind. Shards and facts about slots come from both. A reply of a cluster that was
 // bootstrapped with other shards is ignored. Merge changes neither reply.
 func (r *TopologyReply) Merge(other *TopologyReply) TopologyReply {
 	t, o := &r.Topology, &other.Topology
-	if o.Cluster != t.Cluster || other.founding() != r.founding() || int64(len(o.Groups)) != int64(o.Map.Shards) {
+	if o.Cluster != t.Cluster || other.bootstrap() != r.bootstrap() || int64(len(o.Groups)) != int64(o.Map.Shards) {
 		return *r
 	}
 	out, behind := r.mergeShards(other)
@@ -107,7 +107,7 @@ func (r *TopologyReply) Merge(other *TopologyReply) TopologyReply {
 func (r *TopologyReply) mergeShards(other *TopologyReply) (out TopologyReply, behind bool) {
 	t, o := &r.Topology, &other.Topology
 	out.Topology = topology.Topology{Cluster: t.Cluster, Map: topology.Map{Version: max(t.Map.Version, o.Map.Version), Shards: max(t.Map.Shards, o.Map.Shards)}}
-	out.Founded = max(r.Founded, other.Founded)
+	out.Bootstrapped = max(r.Bootstrapped, other.Bootstrapped)
 	out.Slots, _ = r.Slots.With(other.Slots...)
 	for i := range max(len(t.Groups), len(o.Groups)) {
 		from, g := r, wire.ShardID(i)
@@ -125,15 +125,15 @@ func (r *TopologyReply) mergeShards(other *TopologyReply) (out TopologyReply, be
 	return out, behind
 }
 
-// founding returns the map with which the cluster was founded.
-func (r *TopologyReply) founding() topology.Map {
+// bootstrap returns the map with which the cluster was bootstrapped.
+func (r *TopologyReply) bootstrap() topology.Map {
 	if r.Topology.Map.Version == topology.ReshardedVersion {
-		return topology.Map{Version: topology.MapVersion, Shards: r.Founded}
+		return topology.Map{Version: topology.MapVersion, Shards: r.Bootstrapped}
 	}
 	return r.Topology.Map
 }
 
 // Layout returns the owners of the slots.
 func (r *TopologyReply) Layout() *slots.Layout {
-	return slots.NewLayout(r.founding(), len(r.Topology.Groups), r.Slots)
+	return slots.NewLayout(r.bootstrap(), len(r.Topology.Groups), r.Slots)
 }

@@ -72,10 +72,10 @@ func TestTopologyBodiesOfEarlierVersions(t *testing.T) {
 
 // Whichever of two replies comes first, the result has the shards and facts of both.
 func TestMergeOfAddedAndRemovedShards(t *testing.T) {
-	founded, later := reply("a1 b1", "0a", "1b"), reply("a1 c1", "0a", "0", "0c")
-	later.Topology.Map.Version, later.Founded = topology.ReshardedVersion, 2
-	later.Slots = slots.Entries{{Shard: 1, Version: 8, Removed: true}, {Shard: 2, Version: 9, Slots: slots.AtFounding(topology.NewMap(2), 1)}}
-	for _, got := range []txn.TopologyReply{founded.Merge(later), later.Merge(founded)} {
+	bootstrapped, later := reply("a1 b1", "0a", "1b"), reply("a1 c1", "0a", "0", "0c")
+	later.Topology.Map.Version, later.Bootstrapped = topology.ReshardedVersion, 2
+	later.Slots = slots.Entries{{Shard: 1, Version: 8, Removed: true}, {Shard: 2, Version: 9, Slots: slots.AtBootstrap(topology.NewMap(2), 1)}}
+	for _, got := range []txn.TopologyReply{bootstrapped.Merge(later), later.Merge(bootstrapped)} {
 		owners, err := got.Layout().Owners(slots.All())
 		if err = errors.Join(err, got.Topology.Validate()); err != nil || !slices.Equal(owners, []wire.ShardID{0, 2}) || got.Topology.Replicas(1) != 0 {
 			t.Errorf("%+v has the owners %v: %v", got, owners, err)

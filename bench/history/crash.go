@@ -50,7 +50,7 @@ var BeforeCommit = CrashPoint{"before the first commit", wire.KindCommit, 1, fal
 // as if the client had crashed.
 type CrashConn struct {
 	transport.Conn
-	founding atomic.Uint64 // founding number of the cluster, as reported by a server
+	bootstrap atomic.Uint64 // bootstrap number of the cluster, as reported by a server
 
 	mu      sync.Mutex
 	point   CrashPoint
@@ -71,7 +71,7 @@ func DialCrash(server string, key wire.Key) (*CrashConn, error) {
 		local = netip.IPv6Unspecified()
 	}
 	c := &CrashConn{}
-	keys := func() wire.Keys { return wire.Keys{Client: key}.Founded(c.founding.Load()) }
+	keys := func() wire.Keys { return wire.Keys{Client: key}.Bootstrapped(c.bootstrap.Load()) }
 	c.Conn, err = transport.Open(netip.AddrPortFrom(local, 0), transport.Options{Keys: keys})
 	if err != nil {
 		return nil, err
@@ -141,7 +141,7 @@ func (c *CrashConn) Recv(into []transport.Datagram, wait time.Duration) (int, er
 	n, err := c.Conn.Recv(into, wait)
 	for i := range into[:n] {
 		if f, _, _, err := wire.Parse(into[i].Data); err == nil && f.Kind == wire.KindTopologyReply {
-			c.founding.Store(uint64(f.Op))
+			c.bootstrap.Store(uint64(f.Op))
 		}
 	}
 	if err == nil && c.Crashed() {

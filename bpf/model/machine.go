@@ -43,10 +43,10 @@ type Config struct {
 	Proposals bool
 	Taken     []wire.Cell
 	// Decrypts lets a follower store encrypted entries, too. With a NoteMaster it records only
-	// encrypted proposals, under keys that follow from it, their tickets and Founding.
+	// encrypted proposals, under keys that follow from it, their tickets and Bootstrap.
 	Decrypts   bool
 	NoteMaster wire.Key
-	Founding   uint64
+	Bootstrap  uint64
 	// ProofKey and AnswerBytes are for reads: the key for the proofs of clients' addresses, and the
 	// largest datagram that the interface sends.
 	ProofKey    wire.Key

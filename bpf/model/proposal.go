@@ -74,7 +74,7 @@ func (c *Config) proposalKey(d *datagram) wire.Key {
 	if d.flags != encrypted {
 		return c.ClientKey
 	}
-	return seal.NoteKey(seal.TicketKey(c.NoteMaster, d.ticket()), c.Founding)
+	return seal.NoteKey(seal.TicketKey(c.NoteMaster, d.ticket()), c.Bootstrap)
 }
 
 // notedFrame returns the reply to a proposal or to a question.

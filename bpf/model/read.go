@@ -100,7 +100,7 @@ func (s *Slot) checkRead(d *datagram) (r readRequest, reason Reason) {
 	if sealed {
 		ticket, le := body[readcache.HeadBytes:], binary.LittleEndian
 		r.ticket = wire.Ticket{Credential: wire.CredentialID(le.Uint64(ticket)), Random: le.Uint64(ticket[8:])}
-		r.key = seal.NoteKey(seal.TicketKey(c.NoteMaster, r.ticket), c.Founding)
+		r.key = seal.NoteKey(seal.TicketKey(c.NoteMaster, r.ticket), c.Bootstrap)
 		seal.MaskTag(r.key, body)
 	}
 	r.Head, _, _ = readcache.ParseHead(body)

@@ -16,8 +16,8 @@ import (
 // pingEvery is how often a server asks whether the nodes are still those of its cluster.
 const pingEvery = 500 * time.Millisecond
 
-// watchCluster returns [client.ErrRefounded] when the cluster was founded again, an error when the
-// server's credential is revoked, or nil when the context ends. It also notes whether the nodes
+// watchCluster returns [client.ErrRefounded] when the cluster was bootstrapped again, an error when
+// the server's credential is revoked, or nil when the context ends. It also notes whether the nodes
 // answer, and their mode of encryption.
 func (s *server) watchCluster(ctx context.Context) error {
 	for {

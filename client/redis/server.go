@@ -153,7 +153,7 @@ func Serve(ctx context.Context, l net.Listener, db *client.Client, cfg Config) e
 	return err
 }
 
-// serve serves one founding of the cluster. It returns why it has ended.
+// serve serves one bootstrap of the cluster. It returns why it has ended.
 func serve(ctx context.Context, l *relay, db *client.Client, cfg Config) error {
 	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	s := newServer(work, l.Addr(), db, cfg)

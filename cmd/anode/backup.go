@@ -334,7 +334,7 @@ func (r *backupRun) tellNode(last time.Time) {
 	if !last.IsZero() && last.Equal(r.told) {
 		return
 	}
-	if founding, _ := backup.Founding(r.node); founding == 0 { // an emptied data directory has to stay so
+	if bootstrap, _ := backup.Bootstrap(r.node); bootstrap == 0 { // an emptied data directory has to stay so
 		return
 	}
 	directory, err := filepath.Abs(r.into)

@@ -45,7 +45,7 @@ type follower struct {
 }
 
 // follow continues the backup until the context ends. Failures are reported and tried again,
-// but a backup belongs to one founding of the cluster, and ends with it.
+// but a backup belongs to one bootstrap of the cluster, and ends with it.
 func (r *backupRun) follow(ctx context.Context) error {
 	r.Follow()
 	f := &follower{backupRun: r}

@@ -211,7 +211,7 @@ func notConnected(c *config.Client, err error) error {
 	if errors.Is(err, client.ErrDenied) {
 		return fmt.Errorf("cannot log in at %s: %w", servers, err)
 	}
-	if errors.Is(err, link.ErrUnfounded) { // a node has answered, so address and key are right
+	if errors.Is(err, link.ErrNotBootstrapped) { // a node has answered, so address and key are right
 		return fmt.Errorf("cannot connect to %s within %v: %w", servers, c.Timeout, err)
 	}
 	hint := "if the cluster has keys, set --key-file"

@@ -237,11 +237,11 @@ func (o *operator) outrun(db *client.Client) {
 
 // cutPower restarts a node without its shared memory.
 func (o *operator) cutPower(node string, meanwhile func()) {
-	var of struct{ Founding uint64 }
+	var of struct{ Bootstrap uint64 }
 	text, err := os.ReadFile(filepath.Join(o.shelves[0].dir, "n1", "backup.json"))
 	succeeds(o.t, err, json.Unmarshal(text, &of))
 	_ = o.end(node, syscall.SIGKILL)
-	rings, err := filepath.Glob(fmt.Sprintf("%s/anode-%x-%s-*", server.RingDir, of.Founding, node))
+	rings, err := filepath.Glob(fmt.Sprintf("%s/anode-%x-%s-*", server.RingDir, of.Bootstrap, node))
 	for _, ring := range rings {
 		succeeds(o.t, err, os.Remove(ring))
 	}

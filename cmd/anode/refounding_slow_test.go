@@ -12,9 +12,9 @@ import (
 	"testing"
 )
 
-// A backup that follows a node ends when the cluster is founded again, and has only the data of the
-// earlier one.
-func TestSlowABackupEndsWithItsFounding(t *testing.T) {
+// A backup that follows a node ends when the cluster is bootstrapped again, and has only the data
+// of the earlier one.
+func TestSlowABackupEndsWithItsBootstrap(t *testing.T) {
 	t.Parallel()
 	config, addr := oneNode(t)
 	into := filepath.Join(t.TempDir(), "backup")

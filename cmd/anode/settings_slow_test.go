@@ -30,8 +30,8 @@ func TestSlowSettingsThatAreLeftOutAreKept(t *testing.T) {
 			t.Errorf("node %d: %s", i, out)
 		}
 	}
-	founder := fmt.Sprintf("cluster: 1\nreplicas: 1\nnodes: [{name: n0, host: %s, port: 7000}]\n", p.host)
-	start(0, founder+keys+"encryption: required\ndurability: sync\n")
+	bootstrapNode := fmt.Sprintf("cluster: 1\nreplicas: 1\nnodes: [{name: n0, host: %s, port: 7000}]\n", p.host)
+	start(0, bootstrapNode+keys+"encryption: required\ndurability: sync\n")
 	joiner := fmt.Sprintf("join: %s:7000\naddress: %[1]s:7100\n", p.host)
 	start(1, joiner+keys)
 	promises(1)
@@ -41,7 +41,7 @@ func TestSlowSettingsThatAreLeftOutAreKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	await(t, "the node writes the file again", func() bool { _, err := os.Stat(kept); return err == nil })
-	for i, lines := range []string{founder, joiner} {
+	for i, lines := range []string{bootstrapNode, joiner} {
 		if err := p.nodes[i].End(syscall.SIGTERM); err != nil {
 			t.Fatal(err)
 		}

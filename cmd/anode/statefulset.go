@@ -49,7 +49,7 @@ move its files into a subdirectory first, so that it joins again.` + hookExitCod
 	cmd.Use, cmd.Example = "serve", "  anode statefulset serve --config /etc/anode/anode.yaml"
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		s, err := config.LoadServe(cmd.Flag("config").Value.String(), changed(cmd, "node", "data-dir", "key-file", "join", "address"))
-		if err != nil || len(s.Server.Topology.Groups) > 0 { // founders could found another cluster
+		if err != nil || len(s.Server.Topology.Groups) > 0 { // bootstrap nodes could found another cluster
 			return err
 		}
 		aside, err := statefulset.Reuse(s.Server.DataDir)
@@ -150,8 +150,8 @@ func hookCommand(name, short string, run func(hook, context.Context) error) *cob
 // drain empties the surplus nodes. Tools that only render templates run it before every change,
 // also before the installation and before the repair of a cluster that is down.
 func (h hook) drain(ctx context.Context) error {
-	// Those tools cannot look up the founders. New pods that took themselves for founders would
-	// never join.
+	// Those tools cannot look up the bootstrap nodes. New pods that took themselves for bootstrap
+	// nodes would never join.
 	if present, next := os.Getenv("PRESENT_FOUNDERS"), os.Getenv("NEXT_FOUNDERS"); present != "" && present != next {
 		return fmt.Errorf("the number of founders would change from %s to %s\nHint: set founders to %[1]s in the values of the chart", present, next)
 	}

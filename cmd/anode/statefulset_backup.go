@@ -47,11 +47,11 @@ func backUpPod(ctx context.Context, cmd *cobra.Command, dir string, keep time.Du
 		return err
 	}
 	defer r.close()
-	founding, err := backup.Founding(r.node)
-	if founding == 0 {
+	bootstrap, err := backup.Bootstrap(r.node)
+	if bootstrap == 0 {
 		return cmp.Or(err, errors.New("the backup waits until the node has joined its cluster"))
 	}
-	if err := r.begin(filepath.Join(dir, fmt.Sprintf("%016x", founding))); err != nil {
+	if err := r.begin(filepath.Join(dir, fmt.Sprintf("%016x", bootstrap))); err != nil {
 		r.tellNode(time.Time{})
 		return err
 	}

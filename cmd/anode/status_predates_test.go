@@ -11,10 +11,10 @@ import (
 
 func TestTheStatusWaitsForAReportAfterAPassingProblem(t *testing.T) {
 	const old = 400 * wire.Millisecond
-	founding, full := []status.Problem{{Cause: "founding", Severity: "passing"}}, []status.Problem{{Cause: "memory", Severity: "failure"}}
+	bootstrap, full := []status.Problem{{Cause: "founding", Severity: "passing"}}, []status.Problem{{Cause: "memory", Severity: "failure"}}
 	for node, want := range map[*status.Node]bool{
-		{Age: old, Problems: founding}: true, {Age: old, Starting: true}: true,
-		{Problems: founding}: false, {Age: old, Problems: full}: false, {Age: old}: false, nil: false,
+		{Age: old, Problems: bootstrap}: true, {Age: old, Starting: true}: true,
+		{Problems: bootstrap}: false, {Age: old, Problems: full}: false, {Age: old}: false, nil: false,
 	} {
 		s := client.ClusterStatus{Nodes: []client.NodeStatus{{Node: node}}}
 		if predates(&s, time.Millisecond) != want {

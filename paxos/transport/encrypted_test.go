@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	nodeSecrets = seal.ForNode(bothKeys, wire.EncryptionRequired).Founded(9)
+	nodeSecrets = seal.ForNode(bothKeys, wire.EncryptionRequired).Bootstrapped(9)
 	// userKeys are what a user has in place of the client key.
 	userKeys = wire.Keys{Client: wire.NewKey([wire.KeySize]byte{77})}
 )
@@ -20,7 +20,7 @@ var (
 // loggedIn returns the keys of a client with that credential.
 func loggedIn(id wire.CredentialID) *seal.Keys {
 	l, _ := nodeSecrets.Issue(id, clientKey, 1<<40)
-	return seal.ForClient(l).Founded(9)
+	return seal.ForClient(l).Bootstrapped(9)
 }
 
 func encrypting(keys *seal.Keys) *Outbox {

@@ -81,7 +81,7 @@ func (g *Gateway) serve(c *tcpConn) {
 func passes(offset uint16, kind wire.Kind, size int) bool {
 	request := kind.FromClient() && kind != wire.KindPropose
 	if offset == 0 {
-		return size <= MaxDatagram && (request || kind == wire.KindFounding)
+		return size <= MaxDatagram && (request || kind == wire.KindBootstrap)
 	}
 	return request
 }

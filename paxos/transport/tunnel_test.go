@@ -125,10 +125,10 @@ func TestTunnelCarriesOnlyRequestsForThisNode(t *testing.T) {
 }
 
 func TestOnlyTheBasePortTakesCommands(t *testing.T) {
-	if !passes(0, wire.KindFounding, MaxDatagram) {
+	if !passes(0, wire.KindBootstrap, MaxDatagram) {
 		t.Error("the largest directory does not reach the base port")
 	}
-	if passes(1, wire.KindFounding, 100) || passes(0, wire.KindRecords, 100) || passes(0, wire.KindMetadata, MaxDatagram+1) {
+	if passes(1, wire.KindBootstrap, 100) || passes(0, wire.KindRecords, 100) || passes(0, wire.KindMetadata, MaxDatagram+1) {
 		t.Error("a tunnel carries more than commands need")
 	}
 }

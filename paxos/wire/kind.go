@@ -82,15 +82,15 @@ const (
 // Messages between the base ports of nodes, authenticated with the keys of the key file. Their
 // bodies carry the directory, and are optional; package shard/server defines them.
 const (
-	// KindFounding asks another node for the founding number of the cluster. Header.Op is a nonce.
-	// Header.View is 1 if the sender will not draw a number itself.
-	KindFounding Kind = 48
-	// KindFoundingReply echoes the nonce. Header.Chosen is the founding number, or 0 if the node
+	// KindBootstrap asks another node for the bootstrap number of the cluster. Header.Op is a
+	// nonce. Header.View is 1 if the sender will not draw a number itself.
+	KindBootstrap Kind = 48
+	// KindBootstrapReply echoes the nonce. Header.Chosen is the bootstrap number, or 0 if the node
 	// does not know it. Header.View identifies the run of the node's process.
-	KindFoundingReply Kind = 49
+	KindBootstrapReply Kind = 49
 	// KindRecords asks for the user records after the ID in Header.Op, unless all of them have the
 	// digest in Header.View. KindRecordsReply echoes the ID, and has the digest and some records.
-	// Header.Chosen is the founding number.
+	// Header.Chosen is the bootstrap number.
 	KindRecords      Kind = 50
 	KindRecordsReply Kind = 51
 )
@@ -99,9 +99,9 @@ const (
 // KindOpenSession to KindResolve, and KindEndSession, are also the kinds of commands in the log.
 const (
 	// KindTopology asks a node for the layout of its cluster, at the base port. Header.View is a
-	// nonce. The reply echoes it, and its Header.Op is the cluster's founding number, or 0 if there
-	// is none yet. It is 0, and Header.Incarnation is 1, if most nodes have another number than
-	// this one. If the question has the number in its Header.Op, the reply may lack its body.
+	// nonce. The reply echoes it, and its Header.Op is the cluster's bootstrap number, or 0 if
+	// there is none yet. It is 0, and Header.Incarnation is 1, if most nodes have another number
+	// than this one. If the question has the number in its Header.Op, the reply may lack its body.
 	// Header.Shard of the reply, and of a base port's [KindChallenge], is the node's [Encryption].
 	KindTopology    Kind = 64
 	KindRead        Kind = 65
@@ -127,8 +127,8 @@ const (
 	// KindSetUser is the command that stores user records. KindUsers reads them, and is no command.
 	KindSetUser Kind = 79
 	KindUsers   Kind = 80
-	// KindMetadata is an admin's [KindFounding]. The reply has the founding number in Header.View,
-	// and no body if the user lacks the right.
+	// KindMetadata is an admin's [KindBootstrap]. The reply has the bootstrap number in
+	// Header.View, and no body if the user lacks the right.
 	KindMetadata Kind = 81
 	// KindConfirm asks a follower which view it follows. The body is a [Confirmation].
 	KindConfirm Kind = 82
@@ -214,7 +214,7 @@ var kindNames = [256]string{
 	KindRollbackInquiry: "RollbackInquiry", KindRollbackReply: "RollbackReply", KindRollback: "Rollback",
 	KindLoad: "Load", KindLoadReply: "LoadReply", KindSurvey: "Survey", KindSurveyReply: "SurveyReply",
 	KindMove: "Move", KindPurge: "Purge", KindOwn: "Own", KindAddShard: "AddShard",
-	KindFounding: "Founding", KindFoundingReply: "FoundingReply",
+	KindBootstrap: "Founding", KindBootstrapReply: "FoundingReply",
 	KindRecords: "Records", KindRecordsReply: "RecordsReply", KindMetadata: "Directory", KindMetadataReply: "DirectoryReply",
 	KindSettle: "Settle", KindForget: "Forget", KindExpire: "Expire", KindSweep: "Sweep",
 	KindCollect: "Collect", KindAdvance: "Advance", KindLevel: "Level", KindScan: "Scan", KindScanReply: "ScanReply",

@@ -2,10 +2,10 @@ package wire
 
 import "testing"
 
-// Without keys, a frame counts in its own founding only. Earlier versions use the zero Keys, and
-// work with every founding.
-func TestLabelsKeepFoundingsApart(t *testing.T) {
-	one, other, earlier := Keys{}.Founded(1), Keys{}.Founded(2), Keys{}
+// Without keys, a frame counts in its own bootstrap only. Earlier versions use the zero Keys, and
+// work with every bootstrap.
+func TestLabelsKeepBootstrapsApart(t *testing.T) {
+	one, other, earlier := Keys{}.Bootstrapped(1), Keys{}.Bootstrapped(2), Keys{}
 	if !one.Open() || !one.Replica.Zero() {
 		t.Error("a label counts as a key")
 	}

@@ -13,11 +13,11 @@ const KeySize = 16
 // short enough for an XDP program. With the zero Key, frames have a MAC of zero and are not
 // verified.
 //
-// A cluster without keys has a label in place of each key, see [Keys.Founded].
+// A cluster without keys has a label in place of each key, see [Keys.Bootstrapped].
 type Key struct{ k0, k1 uint64 }
 
 // labelMark in k1 makes a Key a label. The kernel programs have the same number. A label is no
-// secret: k0 is a founding number, which stands in the frames in place of their MAC. A label
+// secret: k0 is a bootstrap number, which stands in the frames in place of their MAC. A label
 // accepts frames with this number, and those with 0, which earlier versions send.
 const labelMark = 0x6c6562616c0df09d
 
@@ -101,12 +101,13 @@ type Keys struct {
 // AcceptOnlyKeys are a second replica key and a second client key.
 type AcceptOnlyKeys struct{ Replica, Client Key }
 
-// Founded returns the keys for frames in a cluster with that founding number. Frames of another
-// cluster are invalid under them, even if both clusters have the same key file. Only the base ports
-// of nodes use the keys of the file itself, because the founding number is exchanged there.
+// Bootstrapped returns the keys for frames in a cluster with that bootstrap number. Frames of
+// another cluster are invalid under them, even if both clusters have the same key file. Only the
+// base ports of nodes use the keys of the file itself, because the bootstrap number is exchanged
+// there.
 //
 // Without keys the result has labels. They keep clusters apart, too, but anybody can forge them.
-func (k Keys) Founded(number uint64) Keys {
+func (k Keys) Bootstrapped(number uint64) Keys {
 	if k.Open() && number != 0 {
 		label := Key{number, labelMark}
 		return Keys{Replica: label, Client: label}

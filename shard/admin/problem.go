@@ -65,9 +65,9 @@ const (
 	// CauseFeatureLevel: the shard uses a feature level that this version of anode does not know,
 	// or has yet to raise one at which it does not serve.
 	CauseFeatureLevel Cause = "feature_level"
-	// CauseFounding: the cluster has no founding number yet, because not all of its nodes have been
-	// started. Or the node has not reached the cluster that it is to join.
-	CauseFounding Cause = "founding"
+	// CauseBootstrap: the cluster has no bootstrap number yet, because not all of its nodes have
+	// been started. Or the node has not reached the cluster that it is to join.
+	CauseBootstrap Cause = "founding"
 	// CauseSocket: the node cannot open the Unix socket at which it takes commands.
 	CauseSocket Cause = "admin_socket"
 	// CauseChangeWaits: a change of the shard's members waits for a node, or for a feature level.
@@ -105,8 +105,8 @@ const (
 	CauseOldData Cause = "old_data"
 	// CauseDiffers: its data differs from the data of other members, after the same log entries.
 	CauseDiffers Cause = "data_differs"
-	// CauseOtherFounding: its data directory is left over from an earlier cluster.
-	CauseOtherFounding Cause = "other_founding"
+	// CauseOtherBootstrap: its data directory is left over from an earlier cluster.
+	CauseOtherBootstrap Cause = "other_founding"
 	// CauseWrongKey: its frames have a wrong MAC.
 	CauseWrongKey Cause = "wrong_key"
 	// CauseOtherVersion: it speaks another version of the protocol.

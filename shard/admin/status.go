@@ -18,9 +18,9 @@ import (
 type NodeStatus struct {
 	Node    string `json:"node"`
 	Cluster uint64 `json:"cluster"`
-	// Founding is the cluster's founding number, which is the same on all nodes. It is absent until
-	// all of them have been started once.
-	Founding string `json:"founding,omitempty"`
+	// Bootstrap is the cluster's bootstrap number, which is the same on all nodes. It is absent
+	// until all of them have been started once.
+	Bootstrap string `json:"founding,omitempty"`
 	// Durability is memory, async or sync.
 	Durability string `json:"durability"`
 	// Commit is tapir or log.

@@ -23,7 +23,7 @@ import (
 // beginning.
 type Backup struct {
 	from, into string
-	founding   uint64
+	bootstrap  uint64
 	scanner    *scanner
 	// to is the directory of the present journal. A replica with a new disk begins another one.
 	to string
@@ -49,9 +49,9 @@ var (
 )
 
 // NewBackup returns a backup of the journal in a directory. Each journal gets a directory of its
-// own below the second one. Journals of clusters with another founding number are refused.
-func NewBackup(from, into string, founding uint64) *Backup {
-	return &Backup{from: from, into: into, founding: founding, scanner: newScanner()}
+// own below the second one. Journals of clusters with another bootstrap number are refused.
+func NewBackup(from, into string, bootstrap uint64) *Backup {
+	return &Backup{from: from, into: into, bootstrap: bootstrap, scanner: newScanner()}
 }
 
 // Dir returns the directory with the backup of the present journal. It is empty before the first
@@ -176,7 +176,7 @@ func (b *Backup) update() (rest func(context.Context) error, err error) {
 
 // follow makes a journal the present one.
 func (b *Backup) follow(d *disk) error {
-	if d.segments[0].Owner.Founding != b.founding {
+	if d.segments[0].Owner.Bootstrap != b.bootstrap {
 		return fmt.Errorf("%s: %w, of a cluster that was founded later or earlier", b.from, ErrForeign)
 	}
 	if to := filepath.Join(b.into, fmt.Sprintf("journal-%016x", d.journal)); to != b.to {

@@ -14,7 +14,7 @@ func TestARemovedCopyIsMadeAgain(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(into) })
 	h := filled(t, false)
-	b := NewBackup(h.cfg.Dir, into, h.cfg.Owner.Founding)
+	b := NewBackup(h.cfg.Dir, into, h.cfg.Owner.Bootstrap)
 	succeed(t, b.Update())
 	numbers, _ := list(b.Dir(), segmentPrefix)
 	succeed(t, os.Remove(numbered(b.Dir(), segmentPrefix, numbers[1])))
@@ -27,7 +27,7 @@ func TestARemovedCopyIsMadeAgain(t *testing.T) {
 // A backup gets over the gap that lost files leave in the journal.
 func TestABackupContinuesAfterARepair(t *testing.T) {
 	h := filled(t, false)
-	b := NewBackup(h.cfg.Dir, t.TempDir(), h.cfg.Owner.Founding)
+	b := NewBackup(h.cfg.Dir, t.TempDir(), h.cfg.Owner.Bootstrap)
 	succeed(t, b.Update())
 	h.extend(3, 40_000)
 	h.awaitDurable()

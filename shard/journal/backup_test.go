@@ -20,7 +20,7 @@ import (
 // backUp copies the journal into a directory, and returns where it is there.
 func (h *host) backUp(into string) string {
 	h.t.Helper()
-	b := NewBackup(h.cfg.Dir, into, h.cfg.Owner.Founding)
+	b := NewBackup(h.cfg.Dir, into, h.cfg.Owner.Bootstrap)
 	if err := b.Update(); err != nil {
 		h.t.Error(err)
 	}
@@ -144,7 +144,7 @@ func TestAFirstUpdateThatIsOvertaken(t *testing.T) {
 		h.awaitDurable()
 	}
 	advance()
-	b, done := NewBackup(h.cfg.Dir, t.TempDir(), h.cfg.Owner.Founding), make(chan error, 1)
+	b, done := NewBackup(h.cfg.Dir, t.TempDir(), h.cfg.Owner.Bootstrap), make(chan error, 1)
 	defer b.Close()
 	b.copying.Lock()
 	go func() { done <- b.Update() }()

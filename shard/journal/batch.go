@@ -11,9 +11,9 @@ import (
 
 // Owner is the replica that a journal belongs to.
 type Owner struct {
-	Cluster  wire.ClusterID
-	Founding uint64
-	Shard    wire.ShardID
+	Cluster   wire.ClusterID
+	Bootstrap uint64
+	Shard     wire.ShardID
 	// Replica is the number of the replica among the members, or [AnyReplica].
 	Replica wire.ReplicaID
 }

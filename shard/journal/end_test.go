@@ -24,7 +24,7 @@ func (h *host) propose(at int64, size int) {
 func TestTheEndIsFoundFromBehind(t *testing.T) {
 	h := newHost(t, false)
 	h.enter(0, 0, 0, paxos.Empty)
-	b := NewBackup(h.cfg.Dir, t.TempDir(), h.cfg.Owner.Founding)
+	b := NewBackup(h.cfg.Dir, t.TempDir(), h.cfg.Owner.Bootstrap)
 	defer b.Close()
 	var ends []End
 	for i, size := range []int{1, 5000, 200 << 10, 1 << 20, 1, 1} {

@@ -102,7 +102,7 @@ func (d *disk) addSegments(owner Owner, first func(*disk, uint64) (header, error
 			return d, fmt.Errorf("%s: %w", numbered(dir, segmentPrefix, n), err)
 		case err == nil && !owner.owns(h.Owner):
 			return nil, fmt.Errorf("%s: %w: it is of replica %d of shard %d in cluster %d, founded as %d, and this is replica %d of shard %d in cluster %d, founded as %d: give every node its own data directory",
-				dir, ErrForeign, h.Owner.Replica, h.Owner.Shard, uint64(h.Owner.Cluster), h.Owner.Founding, owner.Replica, owner.Shard, uint64(owner.Cluster), owner.Founding)
+				dir, ErrForeign, h.Owner.Replica, h.Owner.Shard, uint64(h.Owner.Cluster), h.Owner.Bootstrap, owner.Replica, owner.Shard, uint64(owner.Cluster), owner.Bootstrap)
 		case err != nil || h.Segment != n:
 			// A segment gets its name when its first write is synced.
 			if len(d.segments) == 0 {

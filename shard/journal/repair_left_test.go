@@ -96,7 +96,7 @@ func TestABackupKeepsTheStreamBeforeTheFirstCheckpoint(t *testing.T) {
 	h := newHost(t, false)
 	h.enter(0, 0, 0, paxos.Empty)
 	h.awaitDurable()
-	b := NewBackup(h.cfg.Dir, t.TempDir(), h.cfg.Owner.Founding)
+	b := NewBackup(h.cfg.Dir, t.TempDir(), h.cfg.Owner.Bootstrap)
 	succeed(t, b.Update())
 	h.extend(6, 40_000)
 	succeed(t, h.checkpoint(10))

@@ -377,7 +377,7 @@ func TestAJournalOutlastsTheNumberOfItsReplica(t *testing.T) {
 	h.extend(3, 100)
 	h.awaitDurable()
 	h.restart(12)
-	b := NewBackup(h.cfg.Dir, t.TempDir(), h.cfg.Owner.Founding)
+	b := NewBackup(h.cfg.Dir, t.TempDir(), h.cfg.Owner.Bootstrap)
 	if err := b.Update(); err != nil {
 		t.Fatal(err)
 	}

@@ -15,12 +15,12 @@ type disk struct {
 	metadata []byte
 }
 
-// founderDisk returns the disk of a node with which the cluster is founded.
-func founderDisk(top *topology.Topology, name string, founding uint64) *disk {
+// bootstrapNodeDisk returns the disk of a node with which the cluster is bootstrapped.
+func bootstrapNodeDisk(top *topology.Topology, name string, bootstrap uint64) *disk {
 	d := &disk{}
 	for _, s := range top.ReplicasOn(name) {
 		_ = d.promise(s).Save(paxos.Promise{ // memory takes it
-			Cluster: wire.ClusterID(top.Cluster), Group: wire.ShardID(s.Group), Replica: wire.ReplicaID(s.Replica), Founding: founding,
+			Cluster: wire.ClusterID(top.Cluster), Group: wire.ShardID(s.Group), Replica: wire.ReplicaID(s.Replica), Bootstrap: bootstrap,
 		})
 	}
 	return d

@@ -73,14 +73,15 @@ type Keys struct{ Replica, Client [wire.KeySize]byte }
 // Cluster is a set of nodes in this process. Their promises are in memory, and outlive a node that
 // is killed, as on a disk. Only one goroutine may use a cluster.
 type Cluster struct {
-	// Topology has the shards and members of the founding, and all nodes.
+	// Topology has the shards and members of the bootstrap, and all nodes.
 	Topology topology.Topology
 
 	cfg Config
-	// founding is the founding number. All disks begin with it, so the nodes need not agree on one.
-	founding uint64
-	disks    []*disk        // by node
-	nodes    []*server.Node // nil while killed
+	// bootstrap is the bootstrap number. All disks begin with it, so the nodes need not agree on
+	// one.
+	bootstrap uint64
+	disks     []*disk        // by node
+	nodes     []*server.Node // nil while killed
 	// dir has a directory for each node. It is empty if the data is only in memory.
 	dir string
 }
@@ -107,7 +108,7 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 		_, _ = rand.Read(cfg.Keys.Client[:])
 	}
 	for try := 0; ; try++ {
-		c := &Cluster{cfg: cfg, Topology: cfg.layOut(), founding: mrand.Uint64() | 1}
+		c := &Cluster{cfg: cfg, Topology: cfg.layOut(), bootstrap: mrand.Uint64() | 1}
 		err := c.start(ctx)
 		if err == nil {
 			return c, nil
@@ -164,7 +165,7 @@ func (c *Cluster) start(ctx context.Context) (err error) {
 		}
 	}
 	for i := range c.nodes {
-		c.disks = append(c.disks, founderDisk(&c.Topology, c.Topology.Nodes[i].Name, c.founding))
+		c.disks = append(c.disks, bootstrapNodeDisk(&c.Topology, c.Topology.Nodes[i].Name, c.bootstrap))
 		if err := c.StartNode(ctx, i); err != nil {
 			return err
 		}

@@ -36,13 +36,13 @@ var (
 )
 
 func nodeKeys(file wire.Keys, mode wire.Encryption) *seal.Keys {
-	return seal.ForNode(file, mode).Founded(9)
+	return seal.ForNode(file, mode).Bootstrapped(9)
 }
 
 // logIn returns the keys of a client. Those of a client in clear are nil.
 func logIn(file wire.Keys, id wire.CredentialID) *seal.Keys {
 	l, _ := seal.ForNode(file, wire.EncryptionOn).Issue(id, file.Client, 1<<40)
-	return seal.ForClient(l).Founded(9)
+	return seal.ForClient(l).Bootstrapped(9)
 }
 
 // proposalBy returns a client's proposal to write a key, in the name of a credential.

@@ -71,7 +71,7 @@ func Open(d *Device, c replica.Config) (*Replica, error) {
 	}
 	l.fixed = bpf.Config{Cluster: c.Cluster, Key: c.Keys.Replica.Bytes(), ClientKey: c.Keys.Client.Bytes(), ProofKey: c.ProofKey.Bytes()}
 	if c.Secrets != nil && seal.Usable() == nil {
-		l.fixed.Decrypts, l.fixed.NoteMaster, l.fixed.Founding = true, c.Secrets.NoteMaster().Bytes(), c.Secrets.Founding()
+		l.fixed.Decrypts, l.fixed.NoteMaster, l.fixed.Bootstrap = true, c.Secrets.NoteMaster().Bytes(), c.Secrets.Bootstrap()
 	}
 	l.Regroup(c.Self, c.Peers)
 	return l, nil

@@ -72,15 +72,15 @@ func Recall(disk Disk, first paxos.Promise) (paxos.Promise, error) {
 	if !written {
 		p = first
 	}
-	if p.Founding == 0 { // written by a version without founding numbers
-		p.Founding = first.Founding
+	if p.Bootstrap == 0 { // written by a version without bootstrap numbers
+		p.Bootstrap = first.Bootstrap
 	}
 	numbered := first.Replica != paxos.Guest && p.Replica != paxos.Guest && p.Formation.Epoch.Configuration() == 0
 	if p.Cluster != first.Cluster || p.Group != first.Group || numbered && p.Replica != first.Replica {
 		return p, fmt.Errorf("%v: %w: it belongs to replica %d of shard %d in cluster %d, and this is replica %d of shard %d in cluster %d: give every node its own data directory",
 			disk, ErrForeignPromise, p.Replica, p.Group, uint64(p.Cluster), first.Replica, first.Group, uint64(first.Cluster))
 	}
-	if p.Founding != first.Founding {
+	if p.Bootstrap != first.Bootstrap {
 		return p, fmt.Errorf("%v: %w: it was written in an earlier cluster: empty the data directory, and the replica copies its data from the others",
 			disk, ErrForeignPromise)
 	}

@@ -14,7 +14,7 @@ import (
 
 var (
 	fileKeys = wire.Keys{Replica: wire.NewKey([16]byte{1}), Client: wire.NewKey([16]byte{2})}
-	secrets  = seal.ForNode(fileKeys, wire.EncryptionRequired).Founded(9)
+	secrets  = seal.ForNode(fileKeys, wire.EncryptionRequired).Bootstrapped(9)
 	proofKey = wire.NewKey([16]byte{3})
 )
 
@@ -66,7 +66,7 @@ func encryptedConfig() replica.Config {
 // loginAt returns the cipher of a user who has logged in at a node with a key file.
 func loginAt(file wire.Keys) *seal.Cipher {
 	l, _ := seal.ForNode(file, wire.EncryptionOn).Issue(7, file.Client, 1<<40)
-	return seal.NewCipher(seal.ForClient(l).Founded(9), nil)
+	return seal.NewCipher(seal.ForClient(l).Bootstrapped(9), nil)
 }
 
 // answersWrong sends a read in each form, and looks at the answer as its client does.

@@ -75,11 +75,11 @@ func (r *Replica) fromMember(from wire.Addr, f *wire.Frame) bool {
 }
 
 // fromGuest reports whether a frame may be of a learner or of another configuration, on any known
-// node. Among the members of the founding, numbers and addresses must agree.
+// node. Among the members of the bootstrap, numbers and addresses must agree.
 func (r *Replica) fromGuest(from wire.Addr, f *wire.Frame) bool {
 	m := &r.members
-	founding := f.Sender != paxos.Guest && m.Self != paxos.Guest && f.View.Epoch().Configuration() == 0 && m.Epoch.Configuration() == 0
-	return m.engine != nil && !founding && m.nodeAt[from] != ""
+	bootstrap := f.Sender != paxos.Guest && m.Self != paxos.Guest && f.View.Epoch().Configuration() == 0 && m.Epoch.Configuration() == 0
+	return m.engine != nil && !bootstrap && m.nodeAt[from] != ""
 }
 
 // step passes a frame to the engine.

@@ -320,7 +320,7 @@ func (r *Replica) stepProof(t Instant, f *wire.Frame) {
 }
 
 // answerProof answers a question of a member in the same view. A leader sends a test, too. While it
-// does not lead its view yet, as during the founding, it stays silent: a follower would take an
+// does not lead its view yet, as during the bootstrap, it stays silent: a follower would take an
 // answer without a test for a fault of its offload.
 func (r *Replica) answerProof(question *wire.Frame, round wire.Op) {
 	if view, _ := r.engine.Standing(); view != question.View {

@@ -58,12 +58,12 @@ func newReadShard(mode wire.Encryption) *readShard {
 	for i := range g.hosts {
 		h := &readHost{shard: g, self: i}
 		cfg := replica.Config{Cluster: 7, Self: wire.ReplicaID(i), Peers: readPeers, Offloads: replica.OffloadRead, DatagramBytes: 1400,
-			Keys: file.Founded(5), Secrets: seal.ForNode(file, mode).Founded(5), ProofKey: wire.NewKey([wire.KeySize]byte{3})}
+			Keys: file.Bootstrapped(5), Secrets: seal.ForNode(file, mode).Bootstrapped(5), ProofKey: wire.NewKey([wire.KeySize]byte{3})}
 		var offload replica.Offload = replica.UserSpace{}
 		if i == 0 {
 			offload = &readKernel{shard: g, slot: g.machine.Open(model.Key{Addr: readPeers[0]}), config: model.Config{
 				Cluster: 7, View: 3, Members: []model.Member{{Addr: readPeers[0]}}, ClientKey: cfg.Keys.Client,
-				NoteMaster: cfg.Secrets.NoteMaster(), Founding: 5, ProofKey: cfg.ProofKey, AnswerBytes: 1400}}
+				NoteMaster: cfg.Secrets.NoteMaster(), Bootstrap: 5, ProofKey: cfg.ProofKey, AnswerBytes: 1400}}
 		}
 		h.r = replica.New(cfg, h, &replica.MemoryDisk{}, offload)
 		g.hosts[i] = h

@@ -172,7 +172,7 @@ func TestLiveAndReady(t *testing.T) {
 	if code := first.read("/livez", &h); code != http.StatusOK || !h.OK || len(h.Problems) != 0 {
 		t.Errorf("alone: live %d %+v", code, h)
 	}
-	if code := first.read("/readyz", &h); code != http.StatusServiceUnavailable || h.OK || len(h.Problems) != 1 || h.Problems[0].Cause != admin.CauseFounding {
+	if code := first.read("/readyz", &h); code != http.StatusServiceUnavailable || h.OK || len(h.Problems) != 1 || h.Problems[0].Cause != admin.CauseBootstrap {
 		t.Errorf("alone: ready %d %+v", code, h)
 	}
 	for _, n := range top.Nodes[1:] {

@@ -35,7 +35,7 @@ func (d *discovery) answerClient(from wire.Addr, f *wire.Frame, now int64) (repl
 		d.unreadable(from, f.View, f.Ticket, now)
 	case f.Kind == wire.KindTopology:
 		d.counters.Answered++
-		// The ticket may be of an earlier founding. Its holder learns only that.
+		// The ticket may be of an earlier bootstrap. Its holder learns only that.
 		if reply = d.answerTopology(f); user == nil {
 			reply.Body = nil
 		}

@@ -120,8 +120,8 @@ func (c *cluster) frameKeys() (keys wire.Keys) {
 	c.tb.Helper()
 	c.eventually("the cluster is founded", func() bool {
 		for _, n := range c.nodes {
-			number := n.Founding()
-			keys = c.keys.Founded(number)
+			number := n.Bootstrap()
+			keys = c.keys.Bootstrapped(number)
 			return number != 0
 		}
 		return false

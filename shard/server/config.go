@@ -121,8 +121,8 @@ type Config struct {
 	// directory joins their cluster, and never founds one. [Start] waits until one of them answers.
 	Join []string
 	// Joining, if set, is called when the cluster has answered a node that joins, with the
-	// addresses of its nodes. There are none if a Provisional node has just founded the cluster.
-	// The node has no replica yet. An error ends it, see [ErrStartAgain].
+	// addresses of its nodes. There are none if a Provisional node has just bootstrapped the
+	// cluster. The node has no replica yet. An error ends it, see [ErrStartAgain].
 	Joining func(ctx context.Context, servers []string) error
 	// Address is the node's own base port, as host:port. By default it is the one in Topology, or
 	// the last one, or port 7000 of the address from which this machine reaches Join.
@@ -132,9 +132,9 @@ type Config struct {
 	// Reclaim lets a data directory take its name back from the one that has replaced it, unless
 	// that one runs.
 	Reclaim bool
-	// FoundingWait is how long a node listens before it founds a cluster. Nodes that have joined it
-	// earlier, and that Topology lacks, call it meanwhile. They ask every 50 ms.
-	FoundingWait time.Duration
+	// BootstrapWait is how long a node listens before it founds a cluster. Nodes that have joined
+	// it earlier, and that Topology lacks, call it meanwhile. They ask every 50 ms.
+	BootstrapWait time.Duration
 }
 
 func (c *Config) setDefaults() error {

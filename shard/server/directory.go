@@ -159,7 +159,7 @@ func (f *entries) save() {
 		*f.cfg.MetadataFile, f.saved = file.Encode(), version
 	}
 	last := f.view()
-	if f.failed && last.Metadata.Founding != 0 {
+	if f.failed && last.Metadata.Bootstrap != 0 {
 		file.Metadata, digest = last.Metadata, last.Digest
 	}
 	f.use(func(c *gossip.Core) {

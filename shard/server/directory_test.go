@@ -16,7 +16,7 @@ func TestANameIsSavedWithoutANewEntry(t *testing.T) {
 	var stored []byte
 	f := &entries{self: self.Node()}
 	f.init(&Config{Name: self.Name, MetadataFile: &stored}, nil, nil)
-	f.begin(gossip.Config{}, directory.File{Disk: self.Disk, Metadata: directory.Metadata{Founding: 1, Nodes: []directory.Node{self}}})
+	f.begin(gossip.Config{}, directory.File{Disk: self.Disk, Metadata: directory.Metadata{Bootstrap: 1, Nodes: []directory.Node{self}}})
 	f.core.Start(0)
 	f.core.Tick(0)
 	f.save()

@@ -24,7 +24,7 @@ import (
 const comparedEvery = time.Duration(gossip.AskEvery)
 
 // discovery is the discovery endpoint. At the node's base port it tells clients the layout of the
-// cluster, and other nodes the founding number and the directory. It is the only place that uses
+// cluster, and other nodes the bootstrap number and the directory. It is the only place that uses
 // the keys of the key file as they are.
 type discovery struct {
 	node *Node
@@ -136,7 +136,7 @@ func (d *discovery) gossip() (pause time.Duration) {
 	for _, m := range ready.Send {
 		frame := wire.Frame{Header: m.Header}
 		frame.Cluster = d.cluster
-		if m.Kind == wire.KindFoundingReply {
+		if m.Kind == wire.KindBootstrapReply {
 			login.SetMode(&frame.Header, d.mode)
 		}
 		if m.News != nil {
@@ -151,10 +151,10 @@ func (d *discovery) gossip() (pause time.Duration) {
 		d.auditCommand("by", "replica key", "from", from.String())
 	}
 	for _, name := range ready.Gone {
-		f.problems.Remove(admin.Problem{Cause: admin.CauseOtherFounding, Member: name})
+		f.problems.Remove(admin.Problem{Cause: admin.CauseOtherBootstrap, Member: name})
 	}
 	if ready.Report {
-		d.reportFounding()
+		d.reportBootstrap()
 	}
 	if ready.Named {
 		close(f.named)
@@ -186,7 +186,7 @@ func (d *discovery) answer(in *transport.Datagram) {
 			reply = d.answerClient(in.Addr, &f, now)
 		case (f.Kind == wire.KindRecords || f.Kind == wire.KindRecordsReply) && f.Cluster == d.cluster:
 			d.exchangeRecords(in.Addr, &f)
-		case (f.Kind == wire.KindFounding || f.Kind == wire.KindFoundingReply) && f.Cluster == d.cluster:
+		case (f.Kind == wire.KindBootstrap || f.Kind == wire.KindBootstrapReply) && f.Cluster == d.cluster:
 			m := gossip.Message{Addr: in.Addr, Header: f.Header, News: new(directory.ReadNews(f.Body)), Bytes: len(f.Body)}
 			d.entries.use(func(c *gossip.Core) { c.Step(d.entries.now(), now, &m) })
 		default:
@@ -213,7 +213,7 @@ func (d *discovery) answer(in *transport.Datagram) {
 		rejected := d.rejected[in.Addr]
 		rejected.Add(time.Now(), why)
 		d.rejected[in.Addr] = rejected
-	} else if why == replica.WrongKey && wire.KindOf(in.Data) == wire.KindFounding {
+	} else if why == replica.WrongKey && wire.KindOf(in.Data) == wire.KindBootstrap {
 		d.stranger.Addr = in.Addr
 		d.stranger.Add(time.Now(), why)
 	}
@@ -268,7 +268,7 @@ func (d *discovery) answerTopology(question *wire.Frame) wire.Frame {
 	reply := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, Cluster: d.cluster, View: question.View}, Body: d.reply.body}
 	// Until then the view and the mode may be only what the configuration says.
 	if wait.Closed(d.entries.named) && !d.node.status.provisional.Load() {
-		reply.Op = wire.Op(v.Metadata.Founding)
+		reply.Op = wire.Op(v.Metadata.Bootstrap)
 	}
 	var request txn.TopologyRequest
 	_ = txn.TopologyRequestBody.Decode(question.Body, &request) // then the client knows nothing

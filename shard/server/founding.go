@@ -18,12 +18,12 @@ import (
 	"github.com/anodekv/anode/shard/admin"
 )
 
-// What the node tells people about the founding of its cluster, and about its name. Package gossip
+// What the node tells people about the bootstrap of its cluster, and about its name. Package gossip
 // makes the decisions.
 
-// foundingPatience is how long a node waits for the start of the others before it reports a
+// bootstrapPatience is how long a node waits for the start of the others before it reports a
 // failure.
-const foundingPatience = 3 * time.Second
+const bootstrapPatience = 3 * time.Second
 
 // farewellTime is how long a removed node goes on. Idle clients ask one node once a second, and
 // may know only this one.
@@ -39,18 +39,18 @@ func drawNumber() uint64 {
 	return max(1, binary.LittleEndian.Uint64(b[:]))
 }
 
-// Founding returns the founding number of the cluster, or 0 if the cluster has none yet.
-func (n *Node) Founding() uint64 { return n.founding.Load() }
+// Bootstrap returns the bootstrap number of the cluster, or 0 if the cluster has none yet.
+func (n *Node) Bootstrap() uint64 { return n.bootstrap.Load() }
 
-// logFounding logs where the founding number comes from, if it is new to the node.
-func (f *entries) logFounding() {
+// logBootstrap logs where the bootstrap number comes from, if it is new to the node.
+func (f *entries) logBootstrap() {
 	s := f.standing()
 	about := []any{"founding", fmt.Sprintf("%016x", s.Number), "data_dir", f.cfg.dataPath()}
 	switch {
 	case s.Recalled:
 	case s.Unnumbered:
 		f.cfg.Log.Info("the cluster goes on with the data directories of an earlier version, and now has a founding number", about...)
-	case s.Founder:
+	case s.BootstrapNode:
 		f.cfg.Log.Info("a new cluster was founded, because the data directories of all nodes were empty", about...)
 	default:
 		f.cfg.Log.Info("the data directory is empty, and the node joins the cluster that other nodes remember", about...)
@@ -65,13 +65,13 @@ func (c *Config) dataPath() string {
 	return c.DataDir
 }
 
-// unfounded is the problem of a node that waits for the others before it starts its replicas for
-// the first time.
-var unfounded = admin.Problem{Cause: admin.CauseFounding, Severity: admin.Passing, Resolved: "the cluster is founded"}
+// notBootstrapped is the problem of a node that waits for the others before it starts its replicas
+// for the first time.
+var notBootstrapped = admin.Problem{Cause: admin.CauseBootstrap, Severity: admin.Passing, Resolved: "the cluster is founded"}
 
-// reportFounding reports the nodes that the founding waits for, and those with another founding
+// reportBootstrap reports the nodes that the bootstrap waits for, and those with another bootstrap
 // number.
-func (d *discovery) reportFounding() {
+func (d *discovery) reportBootstrap() {
 	f, peers := d.entries, d.entries.peers()
 	if s := f.standing(); s.Number != 0 {
 		f.reportForeign(s, peers)
@@ -83,7 +83,7 @@ func (d *discovery) reportFounding() {
 			silent = append(silent, other.Name)
 		}
 	}
-	p := unfounded
+	p := notBootstrapped
 	p.Text = "a new cluster begins when all of its nodes run"
 	if slices.ContainsFunc(peers, func(o gossip.Peer) bool { return o.Number != 0 }) {
 		p.Text = fmt.Sprintf("the data directory is empty, and too few nodes have said which founding of the cluster is the right one: "+
@@ -97,17 +97,17 @@ func (d *discovery) reportFounding() {
 		p.Text += "; no answer from " + strings.Join(silent, ", ") + ": start the missing nodes; if they run, compare cluster, nodes and key-file in the " +
 			"configuration files, and look at the network between the nodes; if they are a cluster already, set join"
 	}
-	if time.Since(f.startedAt) > foundingPatience {
+	if time.Since(f.startedAt) > bootstrapPatience {
 		p.Severity = admin.Failure
 	}
 	f.problems.Add(p)
 }
 
-// reportForeign reports the nodes of other foundings. The majority need not have the data that the
+// reportForeign reports the nodes of other bootstraps. The majority need not have the data that the
 // operator wants: it may have been started without its volumes.
 func (f *entries) reportForeign(s gossip.Standing, peers []gossip.Peer) {
 	for _, other := range peers {
-		p := admin.Problem{Cause: admin.CauseOtherFounding, Severity: admin.Failure, Member: other.Name,
+		p := admin.Problem{Cause: admin.CauseOtherBootstrap, Severity: admin.Failure, Member: other.Name,
 			Resolved: "the node no longer reports another founding of the cluster"}
 		if !other.Foreign {
 			f.problems.Remove(p)
@@ -133,7 +133,7 @@ func (f *entries) reportForeign(s gossip.Standing, peers []gossip.Peer) {
 	}
 }
 
-// rivals describes the foundings that other nodes report, if there are several.
+// rivals describes the bootstraps that other nodes report, if there are several.
 func rivals(peers []gossip.Peer) string {
 	nodes := map[uint64][]string{}
 	for _, other := range peers {

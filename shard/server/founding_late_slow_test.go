@@ -21,10 +21,10 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-func (c *cluster) awaitFounding() {
+func (c *cluster) awaitBootstrap() {
 	c.eventually("all running nodes have a founding number", func() bool {
 		for _, n := range c.nodes {
-			if n.Founding() == 0 {
+			if n.Bootstrap() == 0 {
 				return false
 			}
 		}
@@ -32,8 +32,8 @@ func (c *cluster) awaitFounding() {
 	})
 }
 
-// A new disk has a blank promise with the founding number. That does not make it a founder, even if
-// the loss of another shard on it was accepted.
+// A new disk has a blank promise with the bootstrap number. That does not make it a bootstrap node,
+// even if the loss of another shard on it was accepted.
 func TestSlowALostShardStaysLostWithoutTheDirectoryFile(t *testing.T) {
 	t.Parallel()
 	for _, shards := range []int{2, 4} {
@@ -66,21 +66,21 @@ func TestSlowAnEmptyNodeWaitsForALateOne(t *testing.T) {
 	t.Parallel()
 	c := newBriskCluster(t, layOut(3, 1, 3), bothKeys, server.Memory)
 	c.startAll()
-	c.awaitFounding()
+	c.awaitBootstrap()
 	c.beginAgain(3, 1)
-	c.awaitFounding()
+	c.awaitBootstrap()
 	c.each(c.namesBut(), c.recovered)
-	good := c.nodes["n1"].Founding()
+	good := c.nodes["n1"].Bootstrap()
 	c.each([]string{"n1", "n2"}, c.stop)
 	c.putBack("n0")
 	c.emptyDir("n2")
 	c.start("n2")
 	says := func(text string) {
 		c.eventually("n2 says: "+text, func() bool {
-			if c.nodes["n2"].Founding() != 0 {
+			if c.nodes["n2"].Bootstrap() != 0 {
 				t.Fatal("n2 has joined n0")
 			}
-			return slices.ContainsFunc(c.problemsOf("n2", admin.CauseFounding), func(p admin.Problem) bool { return strings.Contains(p.Text, text) })
+			return slices.ContainsFunc(c.problemsOf("n2", admin.CauseBootstrap), func(p admin.Problem) bool { return strings.Contains(p.Text, text) })
 		})
 	}
 	time.Sleep(1500 * time.Millisecond)
@@ -88,7 +88,7 @@ func TestSlowAnEmptyNodeWaitsForALateOne(t *testing.T) {
 	c.start("n1")
 	says("n0 against n1")
 	c.stop("n0") // and stays down
-	if c.awaitFounding(); c.nodes["n2"].Founding() != good {
+	if c.awaitBootstrap(); c.nodes["n2"].Bootstrap() != good {
 		t.Error("n2 has not joined n1")
 	}
 }
@@ -99,11 +99,11 @@ func TestSlowOneStaleNodeMisleadsNoClient(t *testing.T) {
 	c := newBriskCluster(t, layOut(3, 1, 1), wire.Keys{}, server.Memory)
 	member := c.topology.Groups[0].Members[0]
 	c.startAll()
-	c.awaitFounding()
+	c.awaitBootstrap()
 	c.each(c.namesBut(), c.stop)
 	c.each(c.namesBut(), func(name string) { c.moveDir(name, name+".old") })
 	c.startAll()
-	c.awaitFounding()
+	c.awaitBootstrap()
 	db := c.open()
 	c.each(c.namesBut(member), c.stop)
 	began := time.Now()
@@ -162,8 +162,9 @@ func TestSlowPingsDoNotHurryTheEndOfAClient(t *testing.T) {
 	}
 }
 
-// A founder of an earlier version asks an empty node twice, but does not found a cluster with it.
-func TestSlowTwoQuestionsOfAnEarlierVersionMakeNoFounder(t *testing.T) {
+// A bootstrap node of an earlier version asks an empty node twice, but does not found a cluster
+// with it.
+func TestSlowTwoQuestionsOfAnEarlierVersionMakeNoBootstrapNode(t *testing.T) {
 	t.Parallel()
 	for _, restarts := range []bool{false, true} {
 		top := layOut(2, 1, 1)
@@ -174,7 +175,7 @@ func TestSlowTwoQuestionsOfAnEarlierVersionMakeNoFounder(t *testing.T) {
 		c.start("n1")
 		for _, nonce := range []uint64{1, 2} {
 			for range 5 {
-				old.send(c.portOf("n1", 0), wire.Header{Kind: wire.KindFounding, Op: wire.Op(nonce)})
+				old.send(c.portOf("n1", 0), wire.Header{Kind: wire.KindBootstrap, Op: wire.Op(nonce)})
 				time.Sleep(50 * time.Millisecond)
 			}
 			old.restarts.Add(1)
@@ -207,7 +208,7 @@ func TestSlowAnUnresolvedNameDoesNotEndShunning(t *testing.T) {
 	}
 	c.each(c.namesBut(), start)
 	c.each(c.namesBut(), c.recovered)
-	number := c.nodes["n0"].Founding()
+	number := c.nodes["n0"].Bootstrap()
 	c.each(c.namesBut(), c.stop)
 	unknown.Store(true)
 	c.startOld(n2).number.Store(number ^ 2)
@@ -221,7 +222,7 @@ func TestSlowAnUnresolvedNameDoesNotEndShunning(t *testing.T) {
 	})
 }
 
-// n0 has a promise of a version without founding numbers, and n1 has none.
+// n0 has a promise of a version without bootstrap numbers, and n1 has none.
 func TestSlowTheLogDoesNotCallAnOldClusterNew(t *testing.T) {
 	t.Parallel()
 	c, log := newBriskCluster(t, layOut(2, 1, 1), bothKeys, server.Memory), &logLines{}
@@ -230,7 +231,7 @@ func TestSlowTheLogDoesNotCallAnOldClusterNew(t *testing.T) {
 	c.each(c.namesBut(), c.stop)
 	c.emptyDir("n1")
 	c.forgetMetadata("n0")
-	c.forgetFounding("n0")
+	c.forgetBootstrap("n0")
 	for _, name := range c.namesBut() {
 		cfg := c.config(name)
 		cfg.Log = slog.New(slog.NewTextHandler(log, nil))
@@ -244,12 +245,12 @@ func TestSlowTheLogDoesNotCallAnOldClusterNew(t *testing.T) {
 	}
 }
 
-// forgetFounding takes the founding number out of the promise of shard 0.
-func (c *cluster) forgetFounding(name string) {
+// forgetBootstrap takes the bootstrap number out of the promise of shard 0.
+func (c *cluster) forgetBootstrap(name string) {
 	f := &replica.PromiseFile{Path: filepath.Join(c.dir, name, "promise-0")}
 	defer f.Close()
 	p, _, err := f.Load()
 	c.must(err)
-	p.Founding = 0
+	p.Bootstrap = 0
 	c.must(f.Save(p))
 }

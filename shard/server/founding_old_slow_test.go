@@ -19,7 +19,7 @@ type oldNode struct {
 	conn transport.Conn
 	// sending is held during Send, which the test and the receiver both call.
 	sending sync.Mutex
-	// number is its founding number. It is silent while that is 0, unless blank is set.
+	// number is its bootstrap number. It is silent while that is 0, unless blank is set.
 	number atomic.Uint64
 	blank  atomic.Bool
 	// restarts counts the runs of its process.
@@ -55,10 +55,10 @@ func (c *cluster) startOld(at wire.Addr) *oldNode {
 
 func (o *oldNode) receive(from wire.Addr, f *wire.Frame) {
 	switch number := o.number.Load(); {
-	case f.Kind == wire.KindFoundingReply:
+	case f.Kind == wire.KindBootstrapReply:
 		o.answered.Store(uint64(f.Op))
-	case f.Kind == wire.KindFounding && (number != 0 || o.blank.Load()):
-		o.send(from, wire.Header{Kind: wire.KindFoundingReply, View: wire.View(1 + o.restarts.Load()), Op: f.Op, Chosen: wire.Op(number)})
+	case f.Kind == wire.KindBootstrap && (number != 0 || o.blank.Load()):
+		o.send(from, wire.Header{Kind: wire.KindBootstrapReply, View: wire.View(1 + o.restarts.Load()), Op: f.Op, Chosen: wire.Op(number)})
 	}
 }
 
@@ -71,7 +71,7 @@ func (o *oldNode) send(to wire.Addr, h wire.Header) {
 
 // The first node runs an earlier version, and cannot say whether the shard of the second one has
 // served. It has not if the two found the cluster together.
-func TestSlowAFounderOfAnEarlierVersion(t *testing.T) {
+func TestSlowABootstrapNodeOfAnEarlierVersion(t *testing.T) {
 	t.Parallel()
 	for _, founds := range []bool{true, false} {
 		top := layOut(2, 1, 1)
@@ -87,7 +87,7 @@ func TestSlowAFounderOfAnEarlierVersion(t *testing.T) {
 		old.blank.Store(true)
 		for _, nonce := range []uint64{1, 2} {
 			c.eventually("n1 answers", func() bool {
-				old.send(c.portOf("n1", 0), wire.Header{Kind: wire.KindFounding, Op: wire.Op(nonce)})
+				old.send(c.portOf("n1", 0), wire.Header{Kind: wire.KindBootstrap, Op: wire.Op(nonce)})
 				return old.answered.Load() == nonce
 			})
 		}
@@ -97,8 +97,8 @@ func TestSlowAFounderOfAnEarlierVersion(t *testing.T) {
 }
 
 // Without keys, the frames of an earlier version count as long as its base port reports the same
-// founding.
-func TestSlowAnEarlierVersionOfAnotherFoundingIsShunned(t *testing.T) {
+// bootstrap.
+func TestSlowAnEarlierVersionOfAnotherBootstrapIsShunned(t *testing.T) {
 	t.Parallel()
 	c := newBriskCluster(t, layOut(3, 1, 3), wire.Keys{}, server.Memory)
 	c.startAll()
@@ -113,9 +113,9 @@ func TestSlowAnEarlierVersionOfAnotherFoundingIsShunned(t *testing.T) {
 		time.Sleep(50 * time.Millisecond)
 		return c.status("n0", 0).Counters.WrongSource > before.WrongSource
 	}
-	base.number.Store(c.nodes["n0"].Founding() ^ 2)
+	base.number.Store(c.nodes["n0"].Bootstrap() ^ 2)
 	c.eventually("n0 rejects n2", rejected)
-	base.number.Store(c.nodes["n0"].Founding())
+	base.number.Store(c.nodes["n0"].Bootstrap())
 	accepted := 0
 	c.eventually("n0 accepts n2 several times in a row", func() bool {
 		if accepted++; rejected() {

@@ -42,8 +42,9 @@ type hosted struct {
 	// offload is nil if the replica has none. Then noOffload says why, if it should have one.
 	offload   *offload.Replica
 	noOffload error
-	// founding: the replica has started as one of the members with which the cluster was founded.
-	founding bool
+	// bootstrap: the replica has started as one of the members with which the cluster was
+	// bootstrapped.
+	bootstrap bool
 	// pinDir is where the kernel stores entries that are not in the journal yet, or empty.
 	pinDir string
 	files  fileUse

@@ -123,7 +123,7 @@ func (f *entries) settleMode(run context.Context) error {
 		return nil
 	}
 	var servers []string
-	if s := f.standing(); s.Recalled || !s.Founder {
+	if s := f.standing(); s.Recalled || !s.BootstrapNode {
 		for _, node := range f.view().Topology.Nodes {
 			servers = append(servers, net.JoinHostPort(node.Host, strconv.Itoa(int(node.Port))))
 		}
@@ -164,7 +164,7 @@ func (f *entries) checkJoin(ctx context.Context, stored *directory.Metadata) err
 	switch got, err := f.read(ctx, f.cfg.Join, checkPatience); {
 	case err != nil:
 		f.cfg.Log.Warn("the node does not join: its data directory has a cluster of which it is the only node, and it goes on with that", "error", err)
-	case got.Metadata.Founding != stored.Founding:
+	case got.Metadata.Bootstrap != stored.Bootstrap:
 		return fmt.Errorf("%s has a cluster of its own, and cannot join that of %s: name an empty data directory; `anode dump` and `anode restore` copy keys",
 			f.cfg.dataPath(), strings.Join(f.cfg.Join, ", "))
 	}

@@ -46,5 +46,5 @@ func (j *joinEndpoint) Unavailable() string { return *j.why.Load() }
 
 // Problems returns the same as a failure.
 func (j *joinEndpoint) Problems(context.Context) []admin.Problem {
-	return []admin.Problem{{Cause: admin.CauseFounding, Severity: admin.Failure, Text: j.Unavailable()}}
+	return []admin.Problem{{Cause: admin.CauseBootstrap, Severity: admin.Failure, Text: j.Unavailable()}}
 }

@@ -39,7 +39,7 @@ func (n *Node) loadReplicas(run context.Context) error {
 		}
 		saved += s.load.saved
 	}
-	if err := n.journals.checkRings(n.founding.Load(), replicas); err != nil {
+	if err := n.journals.checkRings(n.bootstrap.Load(), replicas); err != nil {
 		return err
 	}
 	slices.SortStableFunc(replicas, func(a, b *hosted) int { return cmp.Compare(a.load.saved, b.load.saved) })
@@ -88,12 +88,12 @@ func prepareLoad(n *Node, s *hosted) error {
 	_ = conn.Close() // nothing was sent
 	news := n.entries.news(n.view(), s.Shard)
 	first := news.First()
-	first.Founding = n.founding.Load()
+	first.Bootstrap = n.bootstrap.Load()
 	promise, err := replica.Recall(s.disk, first)
 	if err != nil {
 		return err
 	}
-	return journal.Check(dir, journal.Owner{Cluster: promise.Cluster, Founding: promise.Founding, Shard: promise.Group, Replica: journal.AnyReplica})
+	return journal.Check(dir, journal.Owner{Cluster: promise.Cluster, Bootstrap: promise.Bootstrap, Shard: promise.Group, Replica: journal.AnyReplica})
 }
 
 // addReplica starts a replica without data on a node that runs.

@@ -273,8 +273,8 @@ var loginScenarios = map[string]loginScenario{
 	"revoked-ticket-is-served": revokeUnderAClient,
 	"required-shows-layout": func(t *testing.T, _ func() context.Context) string {
 		s, from := startSecured(t, wire.EncryptionRequired), newSocket(t, wire.Keys{})
-		ask := func(kind wire.Kind, founding uint64) wire.Frame {
-			f := wire.Frame{Header: wire.Header{Kind: kind, Op: wire.Op(founding), Chosen: from.proof}}
+		ask := func(kind wire.Kind, bootstrap uint64) wire.Frame {
+			f := wire.Frame{Header: wire.Header{Kind: kind, Op: wire.Op(bootstrap), Chosen: from.proof}}
 			raw := f.AppendHeader(nil)
 			bothKeys.Client.Seal(raw)
 			return s.exchange(from, raw)
@@ -286,7 +286,7 @@ var loginScenarios = map[string]loginScenario{
 			return fmt.Sprintf("an older client gets %+v: %v", r.Topology, err)
 		}
 		for _, kind := range []wire.Kind{wire.KindTopology, wire.KindStatus, wire.KindMetadata} {
-			if f := ask(kind, s.nodes["n0"].Founding()); len(f.Body) > 0 || f.Op != 0 {
+			if f := ask(kind, s.nodes["n0"].Bootstrap()); len(f.Body) > 0 || f.Op != 0 {
 				return fmt.Sprintf("%v in clear brings %+v", kind, f)
 			}
 		}
@@ -520,7 +520,7 @@ func TestWithoutEncryptionOnlyTheReplicaKeyReadsTheDirectory(t *testing.T) {
 }
 
 // The successor has the same client key and another replica key, so it cannot read the ticket.
-func TestAClientWithALoginNoticesANewFounding(t *testing.T) {
+func TestAClientWithALoginNoticesANewBootstrap(t *testing.T) {
 	t.Parallel()
 	s := startSecured(t, wire.EncryptionRequired)
 	db := s.connect(s.as(clientKey))

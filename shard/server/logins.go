@@ -90,7 +90,7 @@ func (s *loginService) answer(w *login.Waiting) (datagram []byte, ok bool) {
 	}
 	record := n.users.Table().Get(id) // records are never removed
 	who := audit.Who{User: record.Name, ID: id, Addr: w.From}
-	g := login.Grant{User: record.Name, Revoked: record.Revoked, Mode: n.cfg.Encryption, Founding: n.view().Metadata.Founding}
+	g := login.Grant{User: record.Name, Revoked: record.Revoked, Mode: n.cfg.Encryption, Bootstrap: n.view().Metadata.Bootstrap}
 	if !g.Revoked {
 		// The ticket of "default" must end with the key that it has shown.
 		g.Login, _ = n.secrets.Issue(id, cmp.Or(w.Shown, n.cfg.Keys.Client), drawNumber()) // the node accepts both

@@ -32,7 +32,7 @@ type elastic struct {
 	adapt func(*server.Config)
 }
 
-// newElastic returns a cluster in which each node of the founding has all shards.
+// newElastic returns a cluster in which each node of the bootstrap has all shards.
 func newElastic(t *testing.T, nodes, shards int, durability server.Durability) *elastic {
 	e := &elastic{cluster: newCluster(t, layOut(nodes, shards, nodes), bothKeys)}
 	e.durability = durability
@@ -82,7 +82,7 @@ func (e *elastic) run(names ...string) {
 	for _, name := range names {
 		cfg := e.config(name)
 		cfg.Log = slog.New(slog.NewTextHandler(&e.log, nil)).With("node", name)
-		if _, founder := e.topology.Node(name); !founder {
+		if _, bootstrapNode := e.topology.Node(name); !bootstrapNode {
 			cfg.Topology, cfg.Address, cfg.Join = topology.Topology{}, e.address(name), e.running()
 		}
 		if e.adapt != nil {
@@ -146,7 +146,7 @@ func (e *elastic) change(names ...string) {
 func (e *elastic) stored(name string) (paths []string) {
 	for _, pattern := range []string{
 		filepath.Join(e.dir, name, "promise-*"), filepath.Join(e.dir, name, "journal-*"),
-		filepath.Join(server.RingDir, fmt.Sprintf("anode-%x-%s-*", e.nodes[name].Founding(), name)),
+		filepath.Join(server.RingDir, fmt.Sprintf("anode-%x-%s-*", e.nodes[name].Bootstrap(), name)),
 	} {
 		found, _ := filepath.Glob(pattern)
 		paths = append(paths, found...)

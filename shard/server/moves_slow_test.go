@@ -87,12 +87,12 @@ func TestSlowAnEmptyFirstNodeFoundsNoSecondCluster(t *testing.T) {
 	t.Parallel()
 	e := startElastic(t, 1, 1, server.Sync)
 	e.run("n1")
-	number := e.nodes["n0"].Founding()
+	number := e.nodes["n0"].Bootstrap()
 	e.awaitSaved("n0", "n1")
 	restart := func(wait time.Duration) {
 		e.stop("n0")
 		e.must(os.RemoveAll(filepath.Join(e.dir, "n0")))
-		e.adapt = func(cfg *server.Config) { cfg.FoundingWait = wait }
+		e.adapt = func(cfg *server.Config) { cfg.BootstrapWait = wait }
 		e.run("n0")
 	}
 	e.stop("n0")
@@ -105,14 +105,14 @@ func TestSlowAnEmptyFirstNodeFoundsNoSecondCluster(t *testing.T) {
 	if entry, _ := d.Node("n0"); !entry.Founds || entry.Zone != "a" {
 		t.Errorf("after a restart without settings, the fact about n0 is %+v", entry)
 	}
-	if restart(patience / 2); e.nodes["n0"].Founding() != number {
+	if restart(patience / 2); e.nodes["n0"].Bootstrap() != number {
 		t.Fatal("n0 has founded another cluster")
 	}
 	e.stop("n1")
 	restart(0)
 	e.run("n1")
 	e.eventually("n0 says what has happened", func() bool {
-		return slices.ContainsFunc(e.problemsOf("n0", admin.CauseOtherFounding), func(p admin.Problem) bool { return strings.Contains(p.Text, "--join") })
+		return slices.ContainsFunc(e.problemsOf("n0", admin.CauseOtherBootstrap), func(p admin.Problem) bool { return strings.Contains(p.Text, "--join") })
 	})
 }
 

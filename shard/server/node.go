@@ -43,8 +43,8 @@ type Node struct {
 	// memory records how much memory the node's data takes.
 	memory  *process.Memory
 	machine machineShare
-	// founding is the founding number of the cluster, or 0 while it is not known.
-	founding  atomic.Uint64
+	// bootstrap is the bootstrap number of the cluster, or 0 while it is not known.
+	bootstrap atomic.Uint64
 	entries   entries
 	startedAt time.Time
 	// earlyCommits begins as the value of the configuration.
@@ -88,7 +88,7 @@ func newNode(cfg Config, data *dataDir) *Node {
 }
 
 // Start starts a node with all its replicas, or fails. In a new cluster the replicas start later,
-// when all other nodes run too and the cluster has its founding number. If the replicas cannot
+// when all other nodes run too and the cluster has its bootstrap number. If the replicas cannot
 // start then, the node ends, see [Node.Wait]. A node that joins waits for the cluster until the
 // context ends. The end of the context also ends a load of saved data, which loses nothing.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
@@ -164,7 +164,7 @@ func (n *Node) startServices(run context.Context) {
 // begin starts what can be started at once. If the node does not know its own address yet, the rest
 // starts in the background later.
 func (n *Node) begin(ctx, run context.Context) error {
-	number, all := n.view().Metadata.Founding, n.entries.resolve(ctx, nil)
+	number, all := n.view().Metadata.Bootstrap, n.entries.resolve(ctx, nil)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -222,10 +222,10 @@ func loadsBeforeOffloads(cfg *Config, processors int) bool {
 	return cfg.Durability != Memory && !cfg.NativeXDP && cfg.Offload != offload.On && processors < manyProcessors
 }
 
-// foundsAlone waits until a node that knows no other one has founded its cluster. It returns false
-// if others call, and it takes longer.
+// foundsAlone waits until a node that knows no other one has bootstrapped its cluster. It returns
+// false if others call, and it takes longer.
 func (f *entries) foundsAlone(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, f.cfg.FoundingWait+comparedEvery)
+	ctx, cancel := context.WithTimeout(ctx, f.cfg.BootstrapWait+comparedEvery)
 	defer cancel()
 	return wait.Closed(f.named) || wait.For(ctx, f.named)
 }
@@ -259,13 +259,13 @@ func (n *Node) goWithDisk(run context.Context, part func(context.Context)) {
 	})
 }
 
-// startReplicas starts the replicas when the node knows the founding number and has its name.
+// startReplicas starts the replicas when the node knows the bootstrap number and has its name.
 func (n *Node) startReplicas(run context.Context) error {
 	if named, err := n.entries.awaitName(run); !named {
 		return err
 	}
-	n.founding.Store(n.view().Metadata.Founding)
-	n.entries.logFounding()
+	n.bootstrap.Store(n.view().Metadata.Bootstrap)
+	n.entries.logBootstrap()
 	if n.status.provisional.Load() {
 		if err := n.entries.settleMode(run); err != nil || run.Err() != nil {
 			return err
@@ -277,7 +277,7 @@ func (n *Node) startReplicas(run context.Context) error {
 	if err := n.loadReplicas(run); err != nil || run.Err() != nil {
 		return err
 	}
-	n.Solved(unfounded)
+	n.Solved(notBootstrapped)
 	close(n.loaded)
 	n.wg.Go(func() { n.entries.spreadOverZones(run) })
 	return nil
@@ -293,10 +293,10 @@ func (n *Node) members(g topology.ID) []string {
 }
 
 // keys returns the keys of frames in this cluster.
-func (n *Node) keys() wire.Keys { return n.cfg.Keys.Founded(n.founding.Load()) }
+func (n *Node) keys() wire.Keys { return n.cfg.Keys.Bootstrapped(n.bootstrap.Load()) }
 
 // frameSecrets returns the keys of encrypted frames in this cluster.
-func (n *Node) frameSecrets() *seal.Keys { return n.secrets.Founded(n.founding.Load()) }
+func (n *Node) frameSecrets() *seal.Keys { return n.secrets.Bootstrapped(n.bootstrap.Load()) }
 
 // proofKey returns the key for proofs of clients' addresses. It is the same on all nodes of a
 // cluster, which therefore accept each other's proofs. Without a key file each node draws its own,

@@ -30,7 +30,7 @@ func (n *Node) recall(ctx context.Context) (err error) {
 		return err
 	}
 	past := gossip.Config{Claim: directory.Claim{Held: file.Name != ""}, Proofs: wire.NewAddressProofs(n.proofKey)}
-	stored := file.Metadata.Complete() && file.Metadata.Founding != 0
+	stored := file.Metadata.Complete() && file.Metadata.Bootstrap != 0
 	if f.self, err = f.findSelf(ctx, &file); err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (n *Node) recall(ctx context.Context) (err error) {
 	} else if stored && past.Claim.Held {
 		err = n.resume(ctx, &file, &past)
 	}
-	past.Recalled = file.Metadata.Founding != 0
+	past.Recalled = file.Metadata.Bootstrap != 0
 	if err == nil && !past.Claim.Held && (len(n.cfg.Join) > 0 || !n.cfg.lists()) {
 		past.Recalled = false
 		file.Metadata, err = f.join(ctx)
@@ -69,7 +69,7 @@ func (f *entries) begin(cfg gossip.Config, file directory.File) {
 		}
 	}
 	cfg.Claim.Self, cfg.Claim.Reclaim = self, f.cfg.Reclaim
-	cfg.Listed, cfg.Seeds, cfg.FoundingWait = f.cfg.Topology.Nodes, f.cfg.seeds(), wire.Duration(f.cfg.FoundingWait)
+	cfg.Listed, cfg.Seeds, cfg.BootstrapWait = f.cfg.Topology.Nodes, f.cfg.seeds(), wire.Duration(f.cfg.BootstrapWait)
 	cfg.Keyless, cfg.Resolved, cfg.Draw = f.cfg.Keys.Open(), f.names.ip, drawNumber
 	if f.cfg.Encryption != wire.EncryptionOff {
 		cfg.Overhead = seal.NodeOverhead
@@ -91,7 +91,7 @@ func (f *entries) checkOwner(file *directory.File) error {
 	return nil
 }
 
-// resume goes on with the stored directory, unless the promises are of another founding: an
+// resume goes on with the stored directory, unless the promises are of another bootstrap: an
 // earlier version has begun again in the data directory.
 func (n *Node) resume(ctx context.Context, file *directory.File, past *gossip.Config) error {
 	top := file.Metadata.Topology()
@@ -101,9 +101,9 @@ func (n *Node) resume(ctx context.Context, file *directory.File, past *gossip.Co
 		switch {
 		case err != nil:
 			return fmt.Errorf("shard %d: %w", place.Group, err)
-		case written && p.Founding == file.Metadata.Founding:
+		case written && p.Bootstrap == file.Metadata.Bootstrap:
 			addServed(&file.Metadata, &p)
-		case written && p.Founding != 0 && n.cfg.lists():
+		case written && p.Bootstrap != 0 && n.cfg.lists():
 			file.Metadata, err = n.build(file, past)
 			return err
 		}
@@ -128,9 +128,9 @@ func (n *Node) build(file *directory.File, past *gossip.Config) (directory.Metad
 			continue
 		}
 		kept.add(place, &p, built.Layout)
-		past.Claim.Held, past.Unnumbered = true, past.Unnumbered || p.Founding == 0
-		if p.Founding != 0 {
-			built.Founding = p.Founding
+		past.Claim.Held, past.Unnumbered = true, past.Unnumbered || p.Bootstrap == 0
+		if p.Bootstrap != 0 {
+			built.Bootstrap = p.Bootstrap
 			if p.Formation.Layout == built.Layout || p.Formation.Layout == 0 {
 				addServed(&built, &p)
 			}
@@ -139,14 +139,15 @@ func (n *Node) build(file *directory.File, past *gossip.Config) (directory.Metad
 	if err := kept.check(stored, n.cfg.dataPath()); err != nil {
 		return built, err
 	}
-	if built.Founding == 0 || built.Founding == stored.Founding {
-		past.Claim.Held = past.Claim.Held || stored.Founding != 0 && !stored.Complete() // the file of an earlier version
-		built.Founding = stored.Founding
+	if built.Bootstrap == 0 || built.Bootstrap == stored.Bootstrap {
+		past.Claim.Held = past.Claim.Held || stored.Bootstrap != 0 && !stored.Complete() // the file of an earlier version
+		built.Bootstrap = stored.Bootstrap
 		built.Merge(stored)
 	} else if witness {
 		// The file is lost, or an earlier version has written the promises. They stand in for those
-		// of a founder only if each knows the past of its shard. A blank one may be on a new disk.
-		built.AddFounder(file.Disk)
+		// of a bootstrap node only if each knows the past of its shard. A blank one may be on a new
+		// disk.
+		built.AddBootstrapNode(file.Disk)
 	}
 	return built, nil
 }
@@ -180,9 +181,9 @@ func (c *Config) lists() bool {
 	return listed && len(c.Topology.Groups) > 0
 }
 
-// founds reports whether this node would draw the founding number of a new cluster.
+// founds reports whether this node would draw the bootstrap number of a new cluster.
 func (c *Config) founds() bool {
-	return c.lists() && len(c.Join) == 0 && gossip.FounderOf(c.Topology.Nodes) == c.Name
+	return c.lists() && len(c.Join) == 0 && gossip.BootstrapNodeOf(c.Topology.Nodes) == c.Name
 }
 
 // keptLayout compares the layout in the configuration with the one in a data directory that has no

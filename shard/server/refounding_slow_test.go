@@ -63,7 +63,7 @@ func withAndWithoutKeys(t *testing.T, test func(*testing.T, wire.Keys)) {
 }
 
 // A cluster is started without its volumes, which then come back node by node.
-func TestSlowTwoFoundingsNeverMix(t *testing.T) {
+func TestSlowTwoBootstrapsNeverMix(t *testing.T) {
 	withAndWithoutKeys(t, func(t *testing.T, keys wire.Keys) {
 		c := newBriskCluster(t, layOut(3, 2, 3), keys, server.Sync)
 		c.startAll()
@@ -120,11 +120,11 @@ func TestSlowTwoFoundingsNeverMix(t *testing.T) {
 	})
 }
 
-// openWhenSettled opens a client of the founding of n2, which has the majority.
+// openWhenSettled opens a client of the bootstrap of n2, which has the majority.
 func (c *cluster) openWhenSettled() *client.Client {
 	c.eventually("n0 is of the majority, or knows that it is not", func() bool {
-		same := c.nodes["n0"].Founding() == c.nodes["n2"].Founding()
-		return same && len(c.problemsOf("n2", admin.CauseOtherFounding)) == 0 || !same && len(c.problemsOf("n0", admin.CauseOtherFounding)) == 2
+		same := c.nodes["n0"].Bootstrap() == c.nodes["n2"].Bootstrap()
+		return same && len(c.problemsOf("n2", admin.CauseOtherBootstrap)) == 0 || !same && len(c.problemsOf("n0", admin.CauseOtherBootstrap)) == 2
 	})
 	return c.open()
 }
@@ -133,19 +133,19 @@ func (c *cluster) openWhenSettled() *client.Client {
 func TestSlowAnEmptyNodeJoinsTheMajority(t *testing.T) {
 	t.Parallel()
 	c := newBriskCluster(t, layOut(5, 1, 3), bothKeys, server.Memory)
-	founded := func() bool {
-		return !slices.ContainsFunc(c.namesBut(), func(name string) bool { return c.nodes[name].Founding() == 0 })
+	bootstrapped := func() bool {
+		return !slices.ContainsFunc(c.namesBut(), func(name string) bool { return c.nodes[name].Bootstrap() == 0 })
 	}
 	c.startAll()
-	c.eventually("the cluster is founded", founded)
+	c.eventually("the cluster is founded", bootstrapped)
 	c.beginAgain(5, 1)
-	c.eventually("the cluster is founded again", founded)
+	c.eventually("the cluster is founded again", bootstrapped)
 	c.putBack("n0")
 	for range 10 {
 		c.stop("n4")
 		c.emptyDir("n4")
 		c.start("n4")
-		if c.eventually("n4 has a number", founded); c.nodes["n4"].Founding() != c.nodes["n1"].Founding() {
+		if c.eventually("n4 has a number", bootstrapped); c.nodes["n4"].Bootstrap() != c.nodes["n1"].Bootstrap() {
 			t.Fatal("n4 has joined n0")
 		}
 	}
@@ -166,7 +166,7 @@ func lastError(commits iter.Seq2[client.Commit, error]) <-chan error {
 	return ended
 }
 
-func TestSlowClientsEndWithTheirFounding(t *testing.T) {
+func TestSlowClientsEndWithTheirBootstrap(t *testing.T) {
 	t.Parallel()
 	for name, next := range map[string]struct{ nodes, shards int }{"same layout": {3, 2}, "more shards": {3, 3}, "fewer nodes": {1, 1}} {
 		t.Run(name, func(t *testing.T) {
@@ -208,7 +208,7 @@ func TestSlowClientsEndWithTheirFounding(t *testing.T) {
 }
 
 // An idle Redis server closes its connections, and serves the new layout.
-func TestSlowARedisServerFollowsANewFounding(t *testing.T) {
+func TestSlowARedisServerFollowsANewBootstrap(t *testing.T) {
 	t.Parallel()
 	c := newBriskCluster(t, layOut(3, 2, 3), wire.Keys{}, server.Memory)
 	c.startAll()
@@ -269,7 +269,7 @@ func (l *logLines) count(text, dir string) (n int) {
 	return n
 }
 
-func TestSlowTheLogSaysThatAClusterWasFounded(t *testing.T) {
+func TestSlowTheLogSaysThatAClusterWasBootstrapped(t *testing.T) {
 	t.Parallel()
 	c, log := newBriskCluster(t, layOut(3, 1, 3), bothKeys, server.Memory), &logLines{}
 	here, err := os.Getwd()

@@ -62,7 +62,7 @@ func TestAClusterBegunAnewBelievesNothingOfTheFormerOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	db.Close()
-	former := c.nodes["n0"].Founding()
+	former := c.nodes["n0"].Bootstrap()
 	for _, n := range top.Nodes {
 		c.stop(n.Name)
 		if err := os.RemoveAll(filepath.Join(c.dir, n.Name)); err != nil {
@@ -73,7 +73,7 @@ func TestAClusterBegunAnewBelievesNothingOfTheFormerOne(t *testing.T) {
 		c.start(n.Name)
 	}
 	c.leader(0)
-	if now := c.nodes["n0"].Founding(); now == former || now != c.nodes["n1"].Founding() || now != c.nodes["n2"].Founding() {
+	if now := c.nodes["n0"].Bootstrap(); now == former || now != c.nodes["n1"].Bootstrap() || now != c.nodes["n2"].Bootstrap() {
 		t.Fatalf("the cluster had the founding number %x, and has %x", former, now)
 	}
 	again := newSocket(t, c.frameKeys())
@@ -163,7 +163,7 @@ func TestADiskOfAFormerClusterIsNamed(t *testing.T) {
 	c.eventually("n2 says from whom it differs", func() bool {
 		var of []string
 		for _, p := range c.nodes["n2"].Problems(within(t, patience)) {
-			if p.Cause == admin.CauseOtherFounding {
+			if p.Cause == admin.CauseOtherBootstrap {
 				of = append(of, p.Member)
 			}
 		}

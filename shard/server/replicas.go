@@ -70,15 +70,15 @@ func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64
 	id, v := s.Shard, n.view()
 	news := n.entries.news(v, id)
 	first := news.First()
-	first.Founding = n.founding.Load() // the directory may not be on disk
+	first.Bootstrap = n.bootstrap.Load() // the directory may not be on disk
 	promise, err := replica.Boot(s.disk, first)
 	if err != nil {
 		return nil, err
 	}
-	if s.founding = promise.Replica == first.Replica && first.Replica != paxos.Guest && promise.Formation.Epoch.Configuration() == 0; s.founding {
-		s.pinDir = n.journals.pinDir(first.Founding, id, int(promise.Replica))
+	if s.bootstrap = promise.Replica == first.Replica && first.Replica != paxos.Guest && promise.Formation.Epoch.Configuration() == 0; s.bootstrap {
+		s.pinDir = n.journals.pinDir(first.Bootstrap, id, int(promise.Replica))
 	} else {
-		s.pinDir = n.journals.pinDir(first.Founding, id, "node-"+n.cfg.Name)
+		s.pinDir = n.journals.pinDir(first.Bootstrap, id, "node-"+n.cfg.Name)
 	}
 	s.losses.begin(&promise.Formation)
 	if err := s.odd.load(&n.cfg, n.data, id); err != nil {
@@ -246,7 +246,7 @@ func (n *Node) deleteReplica(s *hosted) error {
 	if err := n.data.away(); err != nil {
 		return err
 	}
-	if err := n.journals.discard(n.founding.Load(), s); err != nil {
+	if err := n.journals.discard(n.bootstrap.Load(), s); err != nil {
 		return err
 	}
 	if err := s.odd.remove(); err != nil {

@@ -155,7 +155,7 @@ func (c *cluster) onDisk() {
 // killAll kills all nodes, perhaps with the loss of what was in shared memory.
 func (c *cluster) killAll(powerCut bool) {
 	c.tb.Helper()
-	rings := fmt.Sprintf("%s/anode-%x-*", server.RingDir, c.nodes["n0"].Founding())
+	rings := fmt.Sprintf("%s/anode-%x-*", server.RingDir, c.nodes["n0"].Bootstrap())
 	for _, n := range c.topology.Nodes {
 		c.kill(n.Name)
 	}

@@ -136,7 +136,7 @@ func TestSlowAShardThatHasServedDoesNotBeginAgain(t *testing.T) {
 			members := c.topology.Groups[0].Members
 			others := c.namesBut(members...)
 			c.eventually("all nodes have the founding number", func() bool {
-				return !slices.ContainsFunc(c.namesBut(), func(name string) bool { return c.nodes[name].Founding() == 0 })
+				return !slices.ContainsFunc(c.namesBut(), func(name string) bool { return c.nodes[name].Bootstrap() == 0 })
 			})
 			c.each(members, c.stop)
 			c.each(members, func(name string) { c.moveDir(name, name+".old") })
@@ -210,7 +210,7 @@ func TestSlowAFirstStartInPieces(t *testing.T) {
 		c := newBriskCluster(t, layOut(5, 5, replicas), bothKeys, server.Sync)
 		for _, name := range []string{"n1", "n0", "n3", "n2"} {
 			c.start(name)
-			c.eventually(name+" waits for the others", func() bool { return len(c.problemsOf(name, admin.CauseFounding)) > 0 })
+			c.eventually(name+" waits for the others", func() bool { return len(c.problemsOf(name, admin.CauseBootstrap)) > 0 })
 		}
 		c.each([]string{"n0", "n1", "n2"}, c.stop)
 		c.emptyDir("n1")

@@ -95,7 +95,7 @@ func TestAddedShardsGetRingsThatFitTogether(t *testing.T) {
 	e.planShards(shards)
 	e.takesPart("n0", shards)
 	for id := 1; id < shards; id++ {
-		ring, err := os.Stat(filepath.Join(server.RingDir, fmt.Sprintf("anode-%x-n0-%d", e.nodes["n0"].Founding(), id)))
+		ring, err := os.Stat(filepath.Join(server.RingDir, fmt.Sprintf("anode-%x-n0-%d", e.nodes["n0"].Bootstrap(), id)))
 		if e.must(err); ring.Size() > limit/4/shards {
 			t.Errorf("the ring of shard %d has %d bytes", id, ring.Size())
 		}

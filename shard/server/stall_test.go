@@ -29,14 +29,14 @@ func unreportedStall(t *testing.T) string {
 	}
 	n, long := startLonely(t), time.Now().Add(-health.StallTime)
 	n.Stop() // nobody else looks at the problems
-	n.Report(unfounded)
+	n.Report(notBootstrapped)
 	n.stall = health.Stall{}
 	n.stall.Observe(long, true, health.Progress{})
 	n.entries.task.end(syscall.ENOSPC)
 	n.hosted.find(1).checkpoint.steppedAt.Store(&long)
 	got := ""
 	for _, p := range n.Problems(t.Context()) {
-		if p.Cause == admin.CauseFounding || p.Cause == admin.CauseDiskRetry {
+		if p.Cause == admin.CauseBootstrap || p.Cause == admin.CauseDiskRetry {
 			got += fmt.Sprintln(p.Cause, p.Severity, p.Shard)
 		}
 	}

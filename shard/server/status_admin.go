@@ -27,8 +27,8 @@ func (n *Node) Describe(ctx context.Context) admin.NodeStatus {
 	state, problems := n.examine(ctx)
 	out := n.status.describe(n.view(), state, problems)
 	out.Commit, out.Discovery = n.commit(), n.Discovery()
-	if number := n.Founding(); number != 0 {
-		out.Founding = fmt.Sprintf("%016x", number)
+	if number := n.Bootstrap(); number != 0 {
+		out.Bootstrap = fmt.Sprintf("%016x", number)
 	}
 	return out
 }

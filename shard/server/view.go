@@ -31,7 +31,7 @@ func (f *entries) logMoves(old, v *gossip.View) {
 	for _, now := range v.Metadata.Nodes {
 		was, known := old.Metadata.Node(now.Name)
 		switch {
-		case now.Name == f.cfg.Name, old.Metadata.Founding == 0, now == was:
+		case now.Name == f.cfg.Name, old.Metadata.Bootstrap == 0, now == was:
 		case now.Removed:
 			f.cfg.Log.Info("a node was removed from the cluster", "member", now.Name)
 		case now.Displaced:
@@ -54,7 +54,7 @@ func (n *Node) replicaAddr(name string, g topology.ID) wire.Addr {
 // changed.
 func (f *entries) logShards(old, v *gossip.View) {
 	was, now := &old.Metadata, &v.Metadata
-	if was.Founding == 0 || !now.Resharded() {
+	if was.Bootstrap == 0 || !now.Resharded() {
 		return
 	}
 	for g, s := range now.Shards {

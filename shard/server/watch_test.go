@@ -150,7 +150,7 @@ func TestANewClusterNamesTheNodeWithTheWrongKey(t *testing.T) {
 			return logs[node].count("cause=wrong_key member="+other) > 0
 		})
 		for _, p := range c.nodes[node].Problems(within(t, patience)) {
-			if p.Cause == admin.CauseFounding && strings.Contains(p.Text, other) || p.Cause == admin.CauseWrongKey && p.Severity != admin.Failure {
+			if p.Cause == admin.CauseBootstrap && strings.Contains(p.Text, other) || p.Cause == admin.CauseWrongKey && p.Severity != admin.Failure {
 				t.Errorf("%s: %+v", node, p)
 			}
 		}

@@ -15,7 +15,7 @@ const (
 	// change, because clients and nodes with different rules must not work together.
 	MapVersion = 2
 	// ReshardedVersion is the version in the topology of a cluster whose shards or slots have
-	// changed since its founding. Such a map only counts the shards, removed ones included.
+	// changed since its bootstrap. Such a map only counts the shards, removed ones included.
 	ReshardedVersion = 3
 	// ReservedByte is the first byte of reserved keys. The Redis protocol uses them. Their form is
 	//

@@ -60,7 +60,7 @@ func TestHashTag(t *testing.T) {
 	}
 }
 
-// At founding, shard g of n owns the slots s with s*n/16384 = g, rounded down.
+// At bootstrap, shard g of n owns the slots s with s*n/16384 = g, rounded down.
 func TestEachShardOwnsItsPartOfTheSlots(t *testing.T) {
 	if m := NewMap(3); m.owner(0) != 0 || m.owner(5461) != 0 || m.owner(5462) != 1 || m.owner(10922) != 1 || m.owner(10923) != 2 || m.owner(16383) != 2 {
 		t.Error("three shards do not own 5462, 5461 and 5461 slots in a row")

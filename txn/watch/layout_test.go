@@ -15,16 +15,16 @@ import (
 // followMove watches a slot that moves from shard 1 to shard 2 at the time 100. It panics if the
 // watch goes wrong.
 func followMove() {
-	founding := topology.NewMap(2)
+	bootstrap := topology.NewMap(2)
 	slot := slots.Between(topology.Slots-1, topology.Slots)
 	released := slots.Entry{Shard: 1, Version: 7, Changed: 100}
-	taken := slots.Entry{Shard: 2, Version: 9, Changed: 101, Slots: slots.AtFounding(founding, 1)}
+	taken := slots.Entry{Shard: 2, Version: 9, Changed: 101, Slots: slots.AtBootstrap(bootstrap, 1)}
 	retired := slots.Entry{Shard: 1, Version: 8, Changed: 100, Removed: true}
 
 	var w *Watch
 	begin := func(after txn.Stamp) { w = New(1, txn.Selection{}, after, []Shard{{ID: 0}, {ID: 1}}) }
 	learn := func(want error, entries ...slots.Entry) {
-		if err := w.SetLayout(slots.NewLayout(founding, 3, entries), slot); !errors.Is(err, want) {
+		if err := w.SetLayout(slots.NewLayout(bootstrap, 3, entries), slot); !errors.Is(err, want) {
 			panic(fmt.Sprintf("the facts %v cause %v, want %v", entries, err, want))
 		}
 	}

@@ -58,8 +58,8 @@ func (l *Lab) writeConfig(i int) error {
 	return os.WriteFile(l.configFile(n.Name), []byte(b.String()), 0o600)
 }
 
-// clusterSettings returns the settings by which a node finds its cluster. A founder lists the
-// founders, as long as all of them are there.
+// clusterSettings returns the settings by which a node finds its cluster. A bootstrap node lists
+// the bootstrap nodes, as long as all of them are there.
 func (s *state) clusterSettings(i int) string {
 	host := func(n Node) string {
 		if s.NodesNamed {
@@ -67,10 +67,10 @@ func (s *state) clusterSettings(i int) string {
 		}
 		return n.IP
 	}
-	founders := s.Nodes[:s.Config.Nodes]
-	if i < len(founders) && !slices.ContainsFunc(founders, func(n Node) bool { return n.Joins }) {
+	bootstrapNodes := s.Nodes[:s.Config.Nodes]
+	if i < len(bootstrapNodes) && !slices.ContainsFunc(bootstrapNodes, func(n Node) bool { return n.Joins }) {
 		settings := fmt.Sprintf("cluster: 1\nshards: %d\nreplicas: %d\nnodes:\n", s.Config.Shards, s.Config.Replicas)
-		for _, n := range founders {
+		for _, n := range bootstrapNodes {
 			settings += fmt.Sprintf("  - {name: %s, host: %q, port: %d}\n", n.Name, host(n), port)
 		}
 		return settings

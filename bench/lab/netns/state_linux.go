@@ -51,7 +51,7 @@ type Node struct {
 	Process *Process `json:"process,omitempty"`
 	// Spare hosts have no node, see [Lab.Enlist].
 	Spare bool `json:"spare,omitempty"`
-	// Joins says that the node is not among the founders of the cluster.
+	// Joins says that the node is not among the bootstrap nodes of the cluster.
 	Joins bool `json:"joins,omitempty"`
 	// Number is the host number of a host that has moved.
 	Number int `json:"number,omitempty"`

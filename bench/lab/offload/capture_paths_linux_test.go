@@ -75,9 +75,9 @@ var paths = []path{
 		[]string{"anode_tunnel_datagrams_total"}},
 	{"status", both, contend, keyAlone, carried(inDatagram, wire.KindStatusReply), []string{"anode_discovery_statuses_total"}},
 	{"Redis", both, throughRedis, keyAndValue, []carrier{{way: atRedis}}, nil},
-	{"the directory for a command", once, plan, zoneAlone, carried(inDatagram, wire.KindFoundingReply), nil},
+	{"the directory for a command", once, plan, zoneAlone, carried(inDatagram, wire.KindBootstrapReply), nil},
 	{"a snapshot", once, emptied(5, 1<<20), keyAndValue, carried(anyWay, wire.KindSnapshot), []string{"anode_snapshot_sent_bytes_total"}},
-	{"the directory among nodes", once, join, zoneAlone, carried(inDatagram, wire.KindFounding, wire.KindFoundingReply), nil},
+	{"the directory among nodes", once, join, zoneAlone, carried(inDatagram, wire.KindBootstrap, wire.KindBootstrapReply), nil},
 	{"fragments", once, withoutTCP, keyAndValue, carried(inFragments, wire.KindAccept), []string{"anode_transport_fragmented_total"}},
 }
 

@@ -107,11 +107,11 @@ func (v visit) answerTopology(question wire.Frame) {
 	}
 }
 
-// metadata returns the founding number, and what the node knows unless the client knows that, too.
+// metadata returns the bootstrap number, and what the node knows unless the client knows that, too.
 func (v visit) metadata(question []byte) (number wire.Op, body []byte) {
 	reply := txn.TopologyReply{Topology: v.c.topology}
 	if node := v.host.node; node != nil {
-		if node.stored.Founding == 0 {
+		if node.stored.Bootstrap == 0 {
 			return 0, nil
 		}
 		reply = topologyReply(node.stored, node.known())
@@ -122,11 +122,11 @@ func (v visit) metadata(question []byte) (number wire.Op, body []byte) {
 	case err != nil:
 		v.c.w.fail("client %d asks for the directory: %v", v.process.program.id, err)
 	case request.Known == txn.TopologyDigest(body):
-		return founding, nil
+		return bootstrap, nil
 	case request.Known != 0:
 		v.c.situations[clientRelocated]++
 	}
-	return founding, body
+	return bootstrap, body
 }
 
 // logIn is the node's end of the handshake.
@@ -145,11 +145,11 @@ func (v visit) logIn(f *wire.Frame) {
 	if !ok || user == nil || !request.Verify(user) {
 		return
 	}
-	grant := login.Grant{User: user.Name, Revoked: user.Revoked, Mode: node.mode, Founding: founding}
+	grant := login.Grant{User: user.Name, Revoked: user.Revoked, Mode: node.mode, Bootstrap: bootstrap}
 	v.countLogin(user)
 	if !user.Revoked {
 		grant.Login, _ = node.secrets.Issue(id, shown, v.c.w.rand.Uint64())
-		v.process.overheard.answers = seal.NewCipher(seal.ForClient(grant.Login).Founded(founding), v.c.access.salts)
+		v.process.overheard.answers = seal.NewCipher(seal.ForClient(grant.Login).Bootstrapped(bootstrap), v.c.access.salts)
 	}
 	if data, ok := request.Answer(&grant); ok {
 		v.reply(data)

@@ -122,8 +122,8 @@ func (l *lineage) latest() *configuration { return l.entered[len(l.entered)-1] }
 
 // learn takes the facts on the disk of a node.
 func (ch *changes) learn(d *directory.Metadata) {
-	if d.Founding != ch.entries.Founding {
-		ch.bootstrap(d.Founding)
+	if d.Bootstrap != ch.entries.Bootstrap {
+		ch.bootstrap(d.Bootstrap)
 	}
 	if ch.entries.Merge(d) {
 		ch.present.set(topologyReply(&ch.entries, &ch.entries))

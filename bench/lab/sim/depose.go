@@ -199,7 +199,7 @@ func (d *deposal) mislead(q wire.Confirmation) {
 func (d *deposal) forge(r wire.ReplicaID, a *wire.Confirmation) {
 	ticket := d.reader.ticket.cipher.Keys().Ticket()
 	own := wire.Ticket{Credential: ticket.Credential + 1, Random: ticket.Random}
-	key := seal.NoteKey(seal.TicketKey(d.leader.host.setting.secrets.NoteMaster(), own), founding)
+	key := seal.NoteKey(seal.TicketKey(d.leader.host.setting.secrets.NoteMaster(), own), bootstrap)
 	f := wire.Frame{Header: wire.Header{Kind: wire.KindConfirmed, Cluster: d.n.c.clusterID(), Shard: d.leader.shard, Sender: r}, Body: a.Append(nil)}
 	d.reader.receive(transport.Datagram{Data: seal.AppendSigned(nil, &f, ticket, key)})
 }

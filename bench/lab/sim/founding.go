@@ -9,15 +9,15 @@ import (
 
 // Situations of new shards, and of replicas that have lost their state or their disk.
 const (
-	founded      = "replica that formed its group"
-	foundedLate  = "founding member that joined after the first entries"
-	formedAgain  = "group formed again in a later epoch"
-	recovered    = "recovery"
-	returned     = "recovery after the loss of a disk"
-	sawLoss      = "replica that reported data loss"
-	forgotten    = "replica that restarted after an accepted loss"
-	recoveryView = "recovery into a later view than the one on disk"
-	recoveryMet  = "view change during a recovery"
+	clusterBootstrapped = "replica that formed its group"
+	bootstrappedLate    = "founding member that joined after the first entries"
+	formedAgain         = "group formed again in a later epoch"
+	recovered           = "recovery"
+	returned            = "recovery after the loss of a disk"
+	sawLoss             = "replica that reported data loss"
+	forgotten           = "replica that restarted after an accepted loss"
+	recoveryView        = "recovery into a later view than the one on disk"
+	recoveryMet         = "view change during a recovery"
 )
 
 // powerUp starts the hosts for the first time, one after another. In some runs a disk fails while
@@ -131,9 +131,9 @@ func first(e wire.Epoch) wire.Epoch { return e.Generation().Epoch() }
 
 // found counts a replica that began with an empty log.
 func (c *cluster) found(s *hosted, now *replica.State) {
-	c.situations[founded]++
+	c.situations[clusterBootstrapped]++
 	if len(c.chosen[s.shard]) > 0 && first(now.Epoch) == c.epochs[s.shard] {
-		c.situations[foundedLate]++
+		c.situations[bootstrappedLate]++
 	}
 	switch {
 	case first(now.Epoch) > c.decided[s.shard]:

@@ -33,8 +33,8 @@ const (
 	RollDown                // and the other way
 )
 
-// founding is the founding number in the keys of frames.
-const founding = 11
+// bootstrap is the bootstrap number in the keys of frames.
+const bootstrap = 11
 
 // setting is what a node has in its key file and its configuration.
 type setting struct {
@@ -106,7 +106,7 @@ func (c *cluster) secure() {
 		keys.AcceptOnly = wire.AcceptOnlyKeys{Replica: also.Replica, Client: also.Client}
 		for _, mode := range modes {
 			secrets := seal.ForNode(keys, mode)
-			a.settings = append(a.settings, &setting{keys, keys.Founded(founding), mode, secrets.Founded(founding), seal.NewCipher(secrets, a.salts)})
+			a.settings = append(a.settings, &setting{keys, keys.Bootstrapped(bootstrap), mode, secrets.Bootstrapped(bootstrap), seal.NewCipher(secrets, a.salts)})
 		}
 	}
 	old, next, none := firstKeys, nextKeys, wire.Keys{}
@@ -205,6 +205,6 @@ func (c *cluster) configure(h *host, cfg *replica.Config) {
 func (s *setting) arm(c *model.Config) {
 	c.Key, c.ClientKey, c.Decrypts = s.keys.Replica, s.keys.Client, s.secrets != nil
 	if s.secrets.EncryptsForNodes() {
-		c.NoteMaster, c.Founding = s.secrets.NoteMaster(), s.secrets.Founding()
+		c.NoteMaster, c.Bootstrap = s.secrets.NoteMaster(), s.secrets.Bootstrap()
 	}
 }

@@ -62,7 +62,7 @@ func newLedger(s *simulation) *ledger {
 	return &ledger{s: s, moments: make([][]moment, s.plan().mostShards())}
 }
 
-// open adds a transaction that writes in some shards of the founding, and makes up its receipts.
+// open adds a transaction that writes in some shards of the bootstrap, and makes up its receipts.
 func (l *ledger) open(start wire.Time, shards ...wire.ShardID) *entry {
 	e := &entry{start: start, end: check.Never, outcome: check.Unknown, index: -1}
 	for _, g := range shards {

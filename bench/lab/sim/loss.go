@@ -153,7 +153,7 @@ func (l *loss) loseState() {
 	}
 	shard := l.c.shards[l.shard]
 	order := l.w.rand.Perm(len(shard))
-	// A founding member that has not joined yet has nothing to lose. It is among the survivors.
+	// A bootstrap member that has not joined yet has nothing to lose. It is among the survivors.
 	slices.SortStableFunc(order, func(a, b int) int { return joined(shard[a]) - joined(shard[b]) })
 	for _, index := range order[l.survivors:] {
 		s := shard[index]

@@ -49,23 +49,23 @@ func (c *cluster) addSpares() {
 	}
 }
 
-// bootstrap checks that a new founding number is the only one.
+// bootstrap checks that a new bootstrap number is the only one.
 func (ch *changes) bootstrap(number uint64) {
 	c := ch.c
-	if ch.entries.Served() || slices.ContainsFunc(c.hosts, func(h *host) bool { return h.founding() != 0 && h.founding() != number }) {
+	if ch.entries.Served() || slices.ContainsFunc(c.hosts, func(h *host) bool { return h.bootstrap() != 0 && h.bootstrap() != number }) {
 		c.w.fail("a second cluster is bootstrapped")
 	}
 	ch.entries = directory.New(&c.topology)
-	ch.entries.Founding = number
+	ch.entries.Bootstrap = number
 	c.situations[bootstrapped]++
 }
 
-// founding returns the founding number on the disk of a host, or 0.
-func (h *host) founding() uint64 {
+// bootstrap returns the bootstrap number on the disk of a host, or 0.
+func (h *host) bootstrap() uint64 {
 	if h.file == nil {
 		return 0
 	}
-	return h.file.Metadata.Founding
+	return h.file.Metadata.Bootstrap
 }
 
 // needsJoin decides whether a host with an empty disk starts with --join. One of the first nodes
@@ -75,16 +75,16 @@ func (c *cluster) needsJoin(h *host) bool {
 		_, listed := c.topology.Node(h.name)
 		return listed
 	}
-	remembered := slices.ContainsFunc(c.hosts, func(other *host) bool { return other.name != h.name && first(other) && other.founding() != 0 })
+	remembered := slices.ContainsFunc(c.hosts, func(other *host) bool { return other.name != h.name && first(other) && other.bootstrap() != 0 })
 	// If only its twin remembers, nobody can tell that from a disk that was lost in the bootstrap.
-	onlyTwin := !remembered && slices.ContainsFunc(c.hosts, func(other *host) bool { return other != h && other.name == h.name && other.founding() != 0 })
+	onlyTwin := !remembered && slices.ContainsFunc(c.hosts, func(other *host) bool { return other != h && other.name == h.name && other.bootstrap() != 0 })
 	return !first(h) || onlyTwin || c.changes.entries.Served() && (!remembered || c.w.chance(0.3))
 }
 
 // countNamed counts the way in which a data directory has got its name.
 func (c *cluster) countNamed(h *host) {
 	switch _, known := c.changes.entries.Node(h.name); {
-	case h.file.Name != "" || h.node.known().Founder(h.file.Disk):
+	case h.file.Name != "" || h.node.known().BootstrapNode(h.file.Disk):
 	case !known:
 		c.situations[nodeJoined]++
 	case h.joins:

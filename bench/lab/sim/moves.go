@@ -36,7 +36,7 @@ type owner struct {
 }
 
 func (m *moves) addShard() {
-	own := slots.AtFounding(m.c.topology.Map, wire.ShardID(len(m.shards)))
+	own := slots.AtBootstrap(m.c.topology.Map, wire.ShardID(len(m.shards)))
 	m.shards = append(m.shards, &owner{Ownership: move.Ownership{Slots: own}, last: own, ever: own})
 }
 

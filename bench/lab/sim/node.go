@@ -43,7 +43,7 @@ func (c *cluster) startNode(h *host) {
 	if h.joins && h.file.Name == "" {
 		n.join()
 	} else {
-		n.begin(h.file.Metadata.Founding != 0)
+		n.begin(h.file.Metadata.Bootstrap != 0)
 	}
 }
 
@@ -62,7 +62,7 @@ func (n *node) join() {
 }
 
 func (n *node) askToJoin(at wire.Addr, proof wire.Op) {
-	n.send(basePort-1, gossip.Message{Addr: at, Header: wire.Header{Kind: wire.KindFounding, Chosen: proof}, News: &directory.News{}})
+	n.send(basePort-1, gossip.Message{Addr: at, Header: wire.Header{Kind: wire.KindBootstrap, Chosen: proof}, News: &directory.News{}})
 }
 
 // begin starts the core from the file. The configuration has the names of the present nodes as
@@ -70,7 +70,7 @@ func (n *node) askToJoin(at wire.Addr, proof wire.Op) {
 func (n *node) begin(recalled bool) {
 	c, h := n.c, n.host
 	cfg := gossip.Config{
-		FoundingWait: c.w.between(0, gossip.AskSoon), Recalled: recalled,
+		BootstrapWait: c.w.between(0, gossip.AskSoon), Recalled: recalled,
 		Proofs: wire.NewAddressProofs(c.keys.Replica), Resolved: c.resolve, Draw: c.draw,
 	}
 	for _, other := range c.hosts {
@@ -80,7 +80,7 @@ func (n *node) begin(recalled bool) {
 	}
 	cfg.Listed = cfg.Seeds
 	cfg.Claim = directory.Claim{Held: h.file.Name != "", Reclaim: h.reclaims, Self: directory.Node{
-		Name: h.name, Disk: h.file.Disk, Host: h.ip.String(), Port: basePort, Founds: !h.joins && h.name == gossip.FounderOf(c.topology.Nodes),
+		Name: h.name, Disk: h.file.Disk, Host: h.ip.String(), Port: basePort, Founds: !h.joins && h.name == gossip.BootstrapNodeOf(c.topology.Nodes),
 	}}
 	n.core = gossip.New(cfg, *h.file)
 	n.store(n.core.File())
@@ -173,7 +173,7 @@ func (n *node) receive(port uint16, m *gossip.Message) {
 		n.tick()
 	case m.News.Proof != 0:
 		n.askToJoin(m.Addr, m.News.Proof)
-	case m.News.Metadata.Founding != 0 && !m.News.Doubtful:
+	case m.News.Metadata.Bootstrap != 0 && !m.News.Doubtful:
 		n.host.file.Metadata = m.News.Metadata
 		n.begin(false)
 	}

@@ -50,7 +50,7 @@ func (n *nemesis) startChanges() {
 	c.w.after(c.w.between(100*wire.Millisecond, 500*wire.Millisecond), next)
 }
 
-// joinSpares lets all spare machines but one join, soon after the founding.
+// joinSpares lets all spare machines but one join, soon after the bootstrap.
 func (n *nemesis) joinSpares() {
 	c := n.c
 	for _, h := range c.spares()[1:] {
@@ -83,8 +83,8 @@ func (n *nemesis) propose(at *node, wish directory.Wish) (directory.Plan, bool) 
 	}
 	p, err := d.NextPlan(wish)
 	p.Counter, p.ID = d.Plan.Counter+1, c.w.rand.Uint64()
-	founded := !slices.ContainsFunc(d.Shards[:c.plan.Shards], func(s directory.Shard) bool { return !s.Served })
-	return p, err == nil && founded && len(p.Members) <= c.plan.mostShards() && (!c.changes.faults || c.changes.allows(p))
+	bootstrapped := !slices.ContainsFunc(d.Shards[:c.plan.Shards], func(s directory.Shard) bool { return !s.Served })
+	return p, err == nil && bootstrapped && len(p.Members) <= c.plan.mostShards() && (!c.changes.faults || c.changes.allows(p))
 }
 
 // publish gives a plan to a node, as a command does that is interrupted then.

@@ -51,14 +51,14 @@ type Plan struct {
 	Readers int
 	// Kernel has the offloads of the hosts.
 	Kernel KernelPlan
-	// Changes says that machines come and go. Hosts and Replicas then describe the founding, and
+	// Changes says that machines come and go. Hosts and Replicas then describe the bootstrap, and
 	// Spares is the number of further machines.
 	Changes bool
 	Spares  int
 	// Access says that frames are encrypted, and that clients are users with limited permissions.
 	Access bool
 	Roll   Roll
-	// Moves says that slots move. Shards then describes the founding. MoveBytes and LoadBytes are
+	// Moves says that slots move. Shards then describes the bootstrap. MoveBytes and LoadBytes are
 	// the sizes of a move and of its batches.
 	Moves                bool
 	MoveBytes, LoadBytes int64

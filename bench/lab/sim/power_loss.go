@@ -103,15 +103,16 @@ func (p *powerLoss) begin() error {
 	for g := range p.c.shards {
 		p.ledger.put(writer.newCaller(firstOfSteady+g), wire.ShardID(g))
 	}
-	if !p.await(p.healing(), p.founded) {
+	if !p.await(p.healing(), p.bootstrapped) {
 		return p.failed("the groups do not begin to serve: " + p.unrest())
 	}
 	p.first = slices.Clone(p.c.epochs)
 	return nil
 }
 
-// founded reports whether all replicas have their state, and their first feature level on disk.
-func (p *powerLoss) founded() bool {
+// bootstrapped reports whether all replicas have their state, and their first feature level on
+// disk.
+func (p *powerLoss) bootstrapped() bool {
 	return !slices.ContainsFunc(slices.Concat(p.c.shards...), func(s *hosted) bool {
 		log := &s.journal.disk
 		return s.engine == nil || s.lost || s.engine.Participant().Level() < p.plan().allowed(p.plan().firstLevel()) ||

@@ -49,7 +49,7 @@ func Situations(loss bool) (all []Situation) {
 		imageToFollower, imageInViewChange, imageInRecovery, imageAbandoned, imagePrepared, viewWithoutEntries,
 		viewSkipped, viewPrepared, viewSilent, levelRaised, largeValue, largeUpgraded,
 		narrowLost, narrowFound, narrowJoined,
-		promiseWithheld, founded, formedAgain, recovered, returned, recoveryView, recoveryMet, recoveryTogether,
+		promiseWithheld, clusterBootstrapped, formedAgain, recovered, returned, recoveryView, recoveryMet, recoveryTogether,
 		diedSending, diedUnanswered, diedCommitting, diedIdle,
 		recoveries, settledCommits, settledAborts, refusedLate, forgottenAgreed, sessionsExpired,
 		strangerForged, operationDone, earlyCommit, earlyMerged, commitDelayed,
@@ -65,7 +65,7 @@ func Situations(loss bool) (all []Situation) {
 		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastMoment, pastTooOld, pastAbandons,
 		kernelAlone, kernelFencedBetween, kernelFenceFound, kernelGapResumed, kernelFullResumed, kernelSwitched, kernelDetached,
 		kernelClaimed, kernelClaimLost, kernelPlain, kernelStored, kernelRecorded, kernelCounted, kernelBroadcast, kernelFences, kernelExhausted,
-	), within(late, foundedLate, viewDeposed, viewVoteFound))
+	), within(late, bootstrappedLate, viewDeposed, viewVoteFound))
 }
 
 // PowerSituations lists the situations of [RunPowerLoss].

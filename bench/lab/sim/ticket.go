@@ -28,7 +28,7 @@ func (t *ticket) renew() {
 	}
 	issued, _ := node.secrets.Issue(t.credential, shown, w.rand.Uint64())
 	t.logins, t.at = slices.Insert(t.logins[:min(1, len(t.logins))], 0, issued), w.now
-	t.cipher = seal.NewCipher(seal.ForClient(issued, t.logins[1:]...).Founded(founding), t.c.access.salts)
+	t.cipher = seal.NewCipher(seal.ForClient(issued, t.logins[1:]...).Bootstrapped(bootstrap), t.c.access.salts)
 }
 
 // each calls fn with the frames of a datagram. If a node cannot decrypt, it logs in again, at most

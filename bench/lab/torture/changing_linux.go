@@ -19,7 +19,7 @@ func (r *run) prepareChanges(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.operator = &operator{nemesis: r.nemesis, founding: s.Founding, replicas: r.Plan.Replicas, shards: sharding{wanted: r.Plan.Shards},
+	r.operator = &operator{nemesis: r.nemesis, bootstrap: s.Bootstrap, replicas: r.Plan.Replicas, shards: sharding{wanted: r.Plan.Shards},
 		done: map[Change]int{}}
 	r.report.Changes = r.operator.done
 	backup := ""

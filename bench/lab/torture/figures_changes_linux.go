@@ -114,7 +114,7 @@ type gauge struct {
 	db           *client.Client
 	prefix       string // is added to each key
 	puts, failed atomic.Int64
-	last         []atomic.Int64 // by shard of the founding
+	last         []atomic.Int64 // by shard of the bootstrap
 	longest      atomic.Int64
 	slowest      atomic.Int64 // the longest time of a write
 }

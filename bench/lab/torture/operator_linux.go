@@ -20,8 +20,8 @@ const retryPause = 300 * time.Millisecond
 // operator makes one change after the other, while the nemesis injects faults.
 type operator struct {
 	*nemesis
-	// founding is the founding number of the cluster.
-	founding string
+	// bootstrap is the bootstrap number of the cluster.
+	bootstrap string
 	// replicas is the number of replicas that each shard has between two changes.
 	replicas int
 	shards   sharding
@@ -115,7 +115,7 @@ func (o *operator) grow(ctx context.Context, nodes int) error {
 		o.say("n%d joins", node)
 		err := until(ctx, nameOf(node)+" has joined", func() bool {
 			s := look(ctx, o.lab)[node]
-			return s != nil && s.Normal && s.Founding == o.founding
+			return s != nil && s.Normal && s.Bootstrap == o.bootstrap
 		})
 		if err != nil {
 			return err
@@ -206,7 +206,7 @@ func (o *operator) retire(node int) error {
 // erase removes all that a node has left on its host.
 func (o *operator) erase(node int) error {
 	o.backups.stop(node)
-	return errors.Join(o.lab.Wipe(node), fsync.Dir(o.lab.DataDir(node)), clearMemory(o.lab, node, o.founding))
+	return errors.Join(o.lab.Wipe(node), fsync.Dir(o.lab.DataDir(node)), clearMemory(o.lab, node, o.bootstrap))
 }
 
 // without kills a node, and calls f while the node counts as lost. It returns when no node does.

@@ -28,9 +28,9 @@ type outages struct {
 	*run
 	// before is the status of the nodes at the beginning of the round, and logged the sizes of
 	// their logs.
-	before   []*admin.NodeStatus
-	logged   []int
-	founding string
+	before    []*admin.NodeStatus
+	logged    []int
+	bootstrap string
 	// kept has the keys of all rounds.
 	kept map[string]string
 
@@ -109,11 +109,11 @@ func (o *outages) begin(ctx context.Context) (err error) {
 		if s == nil {
 			continue
 		}
-		o.founding = s.Founding
+		o.bootstrap = s.Bootstrap
 		if o.Plan.Durability == server.Sync {
 			continue
 		}
-		if rings := ringsOf(s.Founding, s.Node); len(rings) < len(s.Replicas) { // a power cut would take nothing
+		if rings := ringsOf(s.Bootstrap, s.Node); len(rings) < len(s.Replicas) { // a power cut would take nothing
 			return fmt.Errorf("node %s has %d replicas, and only the rings %q are found", s.Node, len(s.Replicas), rings)
 		}
 	}
@@ -226,7 +226,7 @@ func (o *outages) cut(ctx context.Context, c Cut, began time.Time) error {
 	o.cutsMu.Lock()
 	o.cuts = append(o.cuts, time.Now().UnixNano())
 	o.cutsMu.Unlock()
-	if err := errors.Join(err, clearMemory(o.lab, c.Node, o.founding)); err != nil {
+	if err := errors.Join(err, clearMemory(o.lab, c.Node, o.bootstrap)); err != nil {
 		return err
 	}
 	n.mu.Lock()
@@ -240,15 +240,15 @@ func (o *outages) cut(ctx context.Context, c Cut, began time.Time) error {
 }
 
 // ringsOf returns the paths of a node's rings.
-func ringsOf(founding, node string) []string {
-	rings, _ := filepath.Glob(filepath.Join(server.RingDir, fmt.Sprintf("anode-%s-%s-*", strings.TrimLeft(founding, "0"), node))) // the pattern is valid
+func ringsOf(bootstrap, node string) []string {
+	rings, _ := filepath.Glob(filepath.Join(server.RingDir, fmt.Sprintf("anode-%s-%s-*", strings.TrimLeft(bootstrap, "0"), node))) // the pattern is valid
 	return rings
 }
 
 // clearMemory removes what a node has left in memory, as a reboot does.
-func clearMemory(l *netns.Lab, node int, founding string) error {
+func clearMemory(l *netns.Lab, node int, bootstrap string) error {
 	err := l.RemovePinnedOn(node)
-	for _, ring := range ringsOf(founding, nameOf(node)) {
+	for _, ring := range ringsOf(bootstrap, nameOf(node)) {
 		err = errors.Join(err, os.Remove(ring))
 	}
 	return err

@@ -160,7 +160,7 @@ func loseAllPower(ctx context.Context, l *netns.Lab) error {
 	if err := killed.Wait(); err != nil {
 		return err
 	}
-	rings, err := filepath.Glob(filepath.Join(server.RingDir, "anode-"+strings.TrimLeft(status.Founding, "0")+"-*"))
+	rings, err := filepath.Glob(filepath.Join(server.RingDir, "anode-"+strings.TrimLeft(status.Bootstrap, "0")+"-*"))
 	if err != nil || len(rings) != len(l.Nodes())*l.Shards() {
 		return fmt.Errorf("found the rings %q, %w", rings, err)
 	}

@@ -163,7 +163,7 @@ func (o *believer) powerCut() {
 	o.must(err)
 	for _, node := range victims {
 		o.must(o.l.Kill(ctx, node))
-		o.must(clearMemory(o.l, node, before.Founding))
+		o.must(clearMemory(o.l, node, before.Bootstrap))
 	}
 	for _, node := range victims {
 		o.must(o.l.Start(node))

@@ -104,7 +104,7 @@ func strike(ctx context.Context, l *netns.Lab, victims []int, power bool) error 
 	err = killed.Wait()
 	for _, i := range victims {
 		if power {
-			err = errors.Join(err, clearMemory(l, i, status.Founding), restorePower(l.DataDir(i)))
+			err = errors.Join(err, clearMemory(l, i, status.Bootstrap), restorePower(l.DataDir(i)))
 		}
 		err = errors.Join(err, l.Start(i))
 	}

@@ -41,7 +41,7 @@ type Client struct {
 	nonce  wire.View           // of the latest question
 	// See [Client.Follow].
 	following bool
-	founding  uint64
+	bootstrap uint64
 }
 
 // port is what the client knows about a port of a node. For that of a replica, only base is used.
@@ -49,7 +49,7 @@ type port struct {
 	base  wire.Addr
 	proof wire.Op // of the client's address, see [wire.AddressProofs]
 	mode  wire.Encryption
-	// foreign is for the login that a node of another founding has given here, or nil. That node
+	// foreign is for the login that a node of another bootstrap has given here, or nil. That node
 	// may have other keys than the client's cluster, so its login serves only to ask it.
 	foreign *seal.Cipher
 }
@@ -61,9 +61,9 @@ func New(conn transport.Conn, keys wire.Keys) *Client {
 		asNode: seal.NewCipher(seal.ForNode(keys, wire.EncryptionOn), e), ports: map[wire.Addr]*port{}}
 }
 
-// Follow says that the caller has found its cluster, whose founding number may still be 0. If that
+// Follow says that the caller has found its cluster, whose bootstrap number may still be 0. If that
 // begins to encrypt later, the client goes on in clear until it has a login.
-func (c *Client) Follow(founding uint64) { c.following, c.founding = true, founding }
+func (c *Client) Follow(bootstrap uint64) { c.following, c.bootstrap = true, bootstrap }
 
 // Proof returns the latest proof of the client's address. Replicas accept it, too.
 func (c *Client) Proof() wire.Op { return c.proof }
@@ -178,7 +178,7 @@ func (c *Client) readLogin(in *transport.Datagram) Answer {
 	if g == nil {
 		return Answer{}
 	}
-	p, own := c.port(got.Port), c.founding == 0 || g.Founding == c.founding
+	p, own := c.port(got.Port), c.bootstrap == 0 || g.Bootstrap == c.bootstrap
 	switch {
 	case g.Revoked && own:
 		return Answer{From: got.Port, Err: g.Err()}

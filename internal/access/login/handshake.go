@@ -17,7 +17,7 @@ import (
 //
 //	Login       ID 8 | ephemeral key 32 | zeros, encrypted   | tag 16
 //	LoginReply         ephemeral key 32 | a grant, encrypted | tag 16
-//	grant       revoked 1 | mode 1 | founding number 8 | ticket and keys | name of the user
+//	grant       revoked 1 | mode 1 | bootstrap number 8 | ticket and keys | name of the user
 const (
 	idBytes, keyBytes, tagBytes = 8, 32, 16
 	grantHead                   = 10 + seal.LoginBytes
@@ -34,9 +34,9 @@ type Grant struct {
 	Login   seal.Login
 	Revoked bool
 	User    string
-	// Mode is that of the node, and Founding its founding number, or 0 if it has none yet.
-	Mode     wire.Encryption
-	Founding uint64
+	// Mode is that of the node, and Bootstrap its bootstrap number, or 0 if it has none yet.
+	Mode      wire.Encryption
+	Bootstrap uint64
 }
 
 func (g *Grant) encode() []byte {
@@ -44,7 +44,7 @@ func (g *Grant) encode() []byte {
 	if g.Revoked {
 		b[0] = 1
 	}
-	b = g.Login.Append(binary.LittleEndian.AppendUint64(b, g.Founding))
+	b = g.Login.Append(binary.LittleEndian.AppendUint64(b, g.Bootstrap))
 	return append(b, g.User[:min(len(g.User), paddingBytes-grantHead)]...)
 }
 
@@ -52,7 +52,7 @@ func parseGrant(b []byte) (g Grant, ok bool) {
 	if len(b) < grantHead {
 		return g, false
 	}
-	g = Grant{Revoked: b[0] != 0, Mode: wire.Encryption(b[1]), Founding: binary.LittleEndian.Uint64(b[2:]), User: string(b[grantHead:])}
+	g = Grant{Revoked: b[0] != 0, Mode: wire.Encryption(b[1]), Bootstrap: binary.LittleEndian.Uint64(b[2:]), User: string(b[grantHead:])}
 	g.Login, ok = seal.ParseLogin(b[grantHead-seal.LoginBytes : grantHead])
 	return g, ok || g.Revoked
 }

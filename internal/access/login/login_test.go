@@ -30,7 +30,7 @@ func recordOf(secret [wire.KeySize]byte) *rights.Record {
 
 func grantFor(id wire.CredentialID) *Grant {
 	l, _ := seal.ForNode(nodeKeys, wire.EncryptionOn).Issue(id, nodeKeys.Client, 1<<40)
-	return &Grant{Login: l, User: "billing", Mode: wire.EncryptionOn, Founding: 7}
+	return &Grant{Login: l, User: "billing", Mode: wire.EncryptionOn, Bootstrap: 7}
 }
 
 // answer is a node that has one record. It returns nil for silence.
@@ -80,7 +80,7 @@ func TestACredentialNeverChanges(t *testing.T) {
 
 func TestALoginBringsTheGrant(t *testing.T) {
 	record := recordOf(secret)
-	for _, g := range []*Grant{grantFor(record.ID), {Revoked: true, User: "billing", Founding: 7}} {
+	for _, g := range []*Grant{grantFor(record.ID), {Revoked: true, User: "billing", Bootstrap: 7}} {
 		if a := logIn(newClient(), began, record, g); a.Grant == nil || *a.Grant != *g || a.Port != port {
 			t.Errorf("got %+v, want %+v", a.Grant, g)
 		}

@@ -125,7 +125,7 @@ func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() 
 	return build(share.Config{DatagramBytes: cmp.Or(d.cfg.DatagramBytes, transport.LimitBytes), NoTrains: !cuts, Config: coordinator.Config{
 		Client:     txn.ClientID(max(e.Random(), 1)), // 0 is not a valid ID
 		Credential: d.Base.Login().Ticket().Credential,
-		Map:        known.Layout().Founding(),
+		Map:        known.Layout().Bootstrap(),
 		Replicas:   func(g wire.ShardID) int { return known.Topology.Replicas(topology.ID(g)) },
 		Epoch:      known.Epoch,
 		Proof:      d.Base.Proof(),

@@ -46,7 +46,7 @@ func (t Controls) ResolveBy(lookUp func(ctx context.Context, network, host strin
 	t.Conn.follower.lookUp = lookUp
 }
 
-// AskOnlyForTheCoordinator ends the polls, and the questions for the founding number.
+// AskOnlyForTheCoordinator ends the polls, and the questions for the bootstrap number.
 func (t Controls) AskOnlyForTheCoordinator() {
 	t.Conn.mu.Lock()
 	defer t.Conn.mu.Unlock()

@@ -35,27 +35,27 @@ type Options struct {
 	CloseWait     time.Duration
 	DatagramBytes int
 	Conn          transport.Conn
-	// Monitor means that no loop will start. A cluster without a founding number will do then.
+	// Monitor means that no loop will start. A cluster without a bootstrap number will do then.
 	Monitor bool
 }
 
 // Discovery is what [Discover] has found. [Start] or a monitor takes it over.
 type Discovery struct {
-	Socket   transport.Conn
-	Base     *baseport.Client
-	Nonce    wire.View // of the request; the answer repeats it
-	Known    txn.TopologyReply
-	Digest   uint64       // of Known
-	Founding uint64       // of the cluster that has answered
-	Family   hosts.Family // of the nodes
+	Socket    transport.Conn
+	Base      *baseport.Client
+	Nonce     wire.View // of the request; the answer repeats it
+	Known     txn.TopologyReply
+	Digest    uint64       // of Known
+	Bootstrap uint64       // of the cluster that has answered
+	Family    hosts.Family // of the nodes
 
 	cfg Options
-	// founded are the keys for frames of this cluster, which are derived from those of cfg. They
-	// are known when the topology is. Connections read them, too.
-	founded atomic.Pointer[wire.Keys]
-	ports   basePorts     // of the nodes
-	addrs   [][]wire.Addr // by shard and replica
-	sized   bool          // the size of datagrams was chosen for these addresses
+	// bootstrapped are the keys for frames of this cluster, which are derived from those of cfg.
+	// They are known when the topology is. Connections read them, too.
+	bootstrapped atomic.Pointer[wire.Keys]
+	ports        basePorts     // of the nodes
+	addrs        [][]wire.Addr // by shard and replica
+	sized        bool          // the size of datagrams was chosen for these addresses
 	// mode is that of the node that has answered.
 	mode wire.Encryption
 	// heard: a server has sent something. answeredByIPv6: the topology came over IPv6.
@@ -121,7 +121,7 @@ func (d *Discovery) askServers(ctx context.Context) error {
 // frameKeys returns the keys for frames of the cluster. They are not used before the topology is
 // known.
 func (d *Discovery) frameKeys() wire.Keys {
-	if k := d.founded.Load(); k != nil {
+	if k := d.bootstrapped.Load(); k != nil {
 		return *k
 	}
 	return d.cfg.Keys
@@ -163,11 +163,11 @@ func (d *Discovery) ask(ctx context.Context, servers []wire.Addr) error {
 	return cmp.Or(last, d.noAnswer())
 }
 
-// TopologyRequest returns the question of a client to a base port. With the founding number and
+// TopologyRequest returns the question of a client to a base port. With the bootstrap number and
 // the digest of an earlier answer, only a change is answered with a body.
-func TopologyRequest(nonce wire.View, founding, digest uint64) wire.Frame {
+func TopologyRequest(nonce wire.View, bootstrap, digest uint64) wire.Frame {
 	return wire.Frame{
-		Header: wire.Header{Kind: wire.KindTopology, View: nonce, Op: wire.Op(founding), Sender: wire.ClientSender, Incarnation: wire.FollowsSlots},
+		Header: wire.Header{Kind: wire.KindTopology, View: nonce, Op: wire.Op(bootstrap), Sender: wire.ClientSender, Incarnation: wire.FollowsSlots},
 		Body:   txn.TopologyRequestBody.Append(nil, &txn.TopologyRequest{Known: digest}),
 	}
 }
@@ -199,9 +199,9 @@ func (d *Discovery) read(in *transport.Datagram) (found bool, err error) {
 // errOutvoted means that a node differs from the majority of the nodes.
 var errOutvoted = errors.New("the node that has answered has the data directory of another founding of the cluster than most nodes: ask another one; `anode status` says more")
 
-func (d *Discovery) accept(founding uint64, body []byte) error {
-	if founding == 0 && !d.cfg.Monitor {
-		return link.ErrUnfounded
+func (d *Discovery) accept(bootstrap uint64, body []byte) error {
+	if bootstrap == 0 && !d.cfg.Monitor {
+		return link.ErrNotBootstrapped
 	}
 	var r txn.TopologyReply
 	if err := txn.TopologyReplyBody.Decode(body, &r); err != nil {
@@ -210,18 +210,18 @@ func (d *Discovery) accept(founding uint64, body []byte) error {
 	if err := r.Topology.Validate(); err != nil {
 		return fmt.Errorf("a server sent an invalid topology: %w", err)
 	}
-	if m := r.Topology.Map; m.Version == topology.ReshardedVersion && (r.Founded == 0 || r.Founded > m.Shards) {
-		return fmt.Errorf("a server sent an invalid topology: it has %d shards, and was founded with %d", m.Shards, r.Founded)
+	if m := r.Topology.Map; m.Version == topology.ReshardedVersion && (r.Bootstrapped == 0 || r.Bootstrapped > m.Shards) {
+		return fmt.Errorf("a server sent an invalid topology: it has %d shards, and was founded with %d", m.Shards, r.Bootstrapped)
 	}
 	r.Slots, _ = slots.Entries{}.With(r.Slots...) // only valid ones
 	if d.cfg.Cluster != 0 && r.Topology.Cluster != d.cfg.Cluster {
 		return fmt.Errorf("a server belongs to cluster %d, not %d", r.Topology.Cluster, d.cfg.Cluster)
 	}
-	d.Founding = founding
-	d.Base.Follow(founding)
-	keys := d.cfg.Keys.Founded(founding)
+	d.Bootstrap = bootstrap
+	d.Base.Follow(bootstrap)
+	keys := d.cfg.Keys.Bootstrapped(bootstrap)
 	d.Known, d.Digest = r, txn.TopologyDigest(body)
-	d.founded.Store(&keys)
+	d.bootstrapped.Store(&keys)
 	return nil
 }
 

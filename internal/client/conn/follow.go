@@ -27,9 +27,9 @@ import (
 
 // follower is what a client knows of the directory. The loop's mu protects it.
 type follower struct {
-	founding uint64
-	family   hosts.Family // of the nodes
-	lookUp   func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	bootstrap uint64
+	family    hosts.Family // of the nodes
+	lookUp    func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	// known is replaced as a whole. Its lists never change.
 	known  txn.TopologyReply
 	digest uint64 // of the last answer with a body
@@ -48,7 +48,7 @@ type follower struct {
 }
 
 func newFollower(d *Discovery) follower {
-	f := follower{founding: d.Founding, family: d.Family, lookUp: d.Env().LookUp, known: d.Known, digest: d.Digest, ports: d.ports, nonce: ^d.Nonce, heard: true,
+	f := follower{bootstrap: d.Bootstrap, family: d.Family, lookUp: d.Env().LookUp, known: d.Known, digest: d.Digest, ports: d.ports, nonce: ^d.Nonce, heard: true,
 		next: int(d.Nonce >> 48)} // clients begin at different nodes
 	for _, n := range f.ports {
 		n.awaited, n.mode = !n.addr.IsValid(), d.mode
@@ -121,7 +121,7 @@ func (c *Conn) ask(now wire.Time, n *basePort) {
 func (c *Conn) send(n *basePort) {
 	if n.addr.IsValid() {
 		n.distance.ask(c.Now())
-		question := TopologyRequest(n.nonce, c.follower.founding, c.follower.digest)
+		question := TopologyRequest(n.nonce, c.follower.bootstrap, c.follower.digest)
 		c.unlocked(func() { _ = c.base.Ask(n.addr, question) }) // it is repeated
 	}
 }
@@ -150,7 +150,7 @@ func (c *Conn) receiveAnswer(now wire.Time, a baseport.Answer) {
 			if answer.Kind != wire.KindTopologyReply || answer.Op == 0 || !inRound && f.nonce-answer.View > 1 {
 				continue
 			}
-			if uint64(answer.Op) == f.founding {
+			if uint64(answer.Op) == f.bootstrap {
 				n.mode = login.ModeOf(&answer.Header)
 				c.learn(now, n, answer.Body)
 			}
@@ -255,7 +255,7 @@ func (f *follower) cachedBytes(socket transport.Conn) int {
 // useLogin sends requests under the present login, if there is one. A later login replaces only the
 // keys: sessions and calls go on.
 func (c *Conn) useLogin() {
-	c.cipher = seal.NewCipher(c.base.Login().Founded(c.follower.founding), c.env)
+	c.cipher = seal.NewCipher(c.base.Login().Bootstrapped(c.follower.bootstrap), c.env)
 	c.out.SetCipher(c.cipher)
 	c.coord.SetEncrypted(c.cipher != nil)
 }

@@ -30,10 +30,10 @@ type basePort struct {
 	// mode is that of its last answer for the client's cluster.
 	mode wire.Encryption
 
-	// founding is that of the answer in the present round, or 0. members are the nodes of its
-	// cluster, if that is of another founding.
-	founding uint64
-	members  []topology.Node
+	// bootstrap is that of the answer in the present round, or 0. members are the nodes of its
+	// cluster, if that is of another bootstrap.
+	bootstrap uint64
+	members   []topology.Node
 }
 
 // role says why the client knows a base port. One port can have several.
@@ -43,7 +43,7 @@ const (
 	roleNode   role = 1 << iota // it is a node of the topology
 	roleMember                  // and has a replica
 	roleServer                  // it is in the configuration
-	roleLead                    // it is a node of another founding, which may be the successor
+	roleLead                    // it is a node of another bootstrap, which may be the successor
 )
 
 // basePorts are all places where a client asks.

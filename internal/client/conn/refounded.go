@@ -12,10 +12,10 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// A client belongs to one founding of its cluster. The replicas of another one ignore it, so that
+// A client belongs to one bootstrap of its cluster. The replicas of another one ignore it, so that
 // it sees only silence. While calls go unanswered, it therefore asks the base ports of the nodes
-// for their founding number. If they have another one, it ends as a whole: nothing that it knows of
-// the layout, of sessions, versions and stamps holds there.
+// for their bootstrap number. If they have another one, it ends as a whole: nothing that it knows
+// of the layout, of sessions, versions and stamps holds there.
 
 // ErrRefounded is the cause of such an end.
 var ErrRefounded = errors.New("the cluster was founded again since this client was opened, and has other data: open the client again")
@@ -52,7 +52,7 @@ func (c *Conn) ping() <-chan struct{} {
 	return c.probe.answered
 }
 
-// probe asks the nodes for their founding number, in rounds.
+// probe asks the nodes for their bootstrap number, in rounds.
 type probe struct {
 	nonce wire.View // of the present round
 
@@ -61,11 +61,11 @@ type probe struct {
 	// the last round. pinged: Ping was called since the last look.
 	token             uint64
 	cancelled, pinged bool
-	// silent: in the last round no node with a replica has answered for this founding. alone counts
-	// the last rounds in which only another cluster has answered.
+	// silent: in the last round no node with a replica has answered for this bootstrap. alone
+	// counts the last rounds in which only another cluster has answered.
 	silent bool
 	alone  int
-	// answered is closed at the next answer of this founding. It is nil if nobody waits.
+	// answered is closed at the next answer of this bootstrap. It is nil if nobody waits.
 	answered chan struct{}
 }
 
@@ -77,12 +77,12 @@ func (p *probe) endPings() {
 	}
 }
 
-// most reports whether more than half of some nodes have answered with a founding number in this
+// most reports whether more than half of some nodes have answered with a bootstrap number in this
 // round.
-func (all basePorts) most(members []topology.Node, founding uint64) bool {
+func (all basePorts) most(members []topology.Node, bootstrap uint64) bool {
 	votes := 0
 	for _, m := range members {
-		if n := all.find(m.Host, m.Port); n != nil && n.founding == founding {
+		if n := all.find(m.Host, m.Port); n != nil && n.bootstrap == bootstrap {
 			votes++
 		}
 	}
@@ -91,10 +91,10 @@ func (all basePorts) most(members []topology.Node, founding uint64) bool {
 
 // endRound forgets the answers. It reports whether a cluster with other nodes has taken the place
 // of the client's. The successor of a silent cluster need not have the old addresses, so the next
-// round also asks the nodes of the other foundings that have answered.
+// round also asks the nodes of the other bootstraps that have answered.
 func (p *probe) endRound(f *follower) bool {
-	own := func(n *basePort) bool { return n.founding == f.founding }
-	other := slices.ContainsFunc(f.ports, func(n *basePort) bool { return f.ports.most(n.members, n.founding) })
+	own := func(n *basePort) bool { return n.bootstrap == f.bootstrap }
+	other := slices.ContainsFunc(f.ports, func(n *basePort) bool { return f.ports.most(n.members, n.bootstrap) })
 	if p.alone++; !other || slices.ContainsFunc(f.ports, own) {
 		p.alone = 0
 	}
@@ -106,7 +106,7 @@ func (p *probe) endRound(f *follower) bool {
 		for i := 0; p.silent && i < len(n.members); i++ {
 			f.ports.add(n.members[i].Host, n.members[i].Port, roleLead)
 		}
-		n.founding, n.members = 0, nil
+		n.bootstrap, n.members = 0, nil
 	}
 	p.nonce++
 	return p.alone >= aloneRounds
@@ -123,16 +123,16 @@ func (c *Conn) tickProbe(now wire.Time) {
 		}
 	}
 	pinged := p.pinged
-	p.token, p.lookAt, p.pinged = c.token, now.Add(times.FoundingAfter+2*c.coord.Congestion()), false
+	p.token, p.lookAt, p.pinged = c.token, now.Add(times.BootstrapAfter+2*c.coord.Congestion()), false
 	if !slow || now < p.askAt && !pinged || c.closing.Load() {
 		return
 	}
 	if now >= p.askAt {
 		if p.endRound(&c.follower) {
-			c.refound()
+			c.rebootstrap()
 			return
 		}
-		p.cancelled, p.askAt = false, now.Add(times.FoundingEvery)
+		p.cancelled, p.askAt = false, now.Add(times.BootstrapEvery)
 	}
 	for _, n := range c.follower.ports {
 		if p.silent || n.roles&roleMember != 0 {
@@ -143,19 +143,19 @@ func (c *Conn) tickProbe(now wire.Time) {
 
 // countAnswer takes the answer of a node in the present round. A single node with the data
 // directory of another cluster does not end the client.
-func (c *Conn) countAnswer(n *basePort, founding uint64, topology []byte) {
+func (c *Conn) countAnswer(n *basePort, bootstrap uint64, topology []byte) {
 	f := &c.follower
-	if n.founding, n.members = founding, nil; founding == f.founding {
+	if n.bootstrap, n.members = bootstrap, nil; bootstrap == f.bootstrap {
 		return
 	}
 	var r txn.TopologyReply
 	if txn.TopologyReplyBody.Decode(topology, &r) == nil {
 		n.members = r.Topology.Nodes
 	}
-	if f.ports.most(f.known.Topology.Nodes, founding) {
-		c.refound()
+	if f.ports.most(f.known.Topology.Nodes, bootstrap) {
+		c.rebootstrap()
 	}
 }
 
-// refound ends the loop.
-func (c *Conn) refound() { c.endWith(ErrRefounded) }
+// rebootstrap ends the loop.
+func (c *Conn) rebootstrap() { c.endWith(ErrRefounded) }

@@ -24,8 +24,8 @@ var (
 	Txn func(tx interface{ Sum(key string) int64 }) Transaction
 )
 
-// ErrUnfounded means that some nodes of the cluster have never run.
-var ErrUnfounded = errors.New("the cluster is new and does not serve yet: start all of its nodes; `anode health` on a node says which are missing")
+// ErrNotBootstrapped means that some nodes of the cluster have never run.
+var ErrNotBootstrapped = errors.New("the cluster is new and does not serve yet: start all of its nodes; `anode health` on a node says which are missing")
 
 // Cluster has the further calls of a client.
 type Cluster interface {

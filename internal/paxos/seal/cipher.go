@@ -83,8 +83,8 @@ type keyName struct {
 
 // frameKey derives a frame key from the login key of its ticket, or from a node key.
 func (k *Keys) frameKey(base *secret, name keyName) (cipher.AEAD, error) {
-	context := wire.AppendBool(wire.AppendBool(nil, name.replies), k.founded)
-	context = append(binary.LittleEndian.AppendUint64(context, k.founding), name.salt[:]...)
+	context := wire.AppendBool(wire.AppendBool(nil, name.replies), k.bootstrapped)
+	context = append(binary.LittleEndian.AppendUint64(context, k.bootstrap), name.salt[:]...)
 	return cipher.NewGCM(must(aes.NewCipher(base.expand("frames", context, secretBytes))))
 }
 

@@ -7,11 +7,11 @@
 //	ticket     = credential ID, 47 random bits, a bit 1, 16 bits that identify the master
 //	login key  = HKDF(master, ticket)
 //	ticket key = Derive(HKDF(master, "notes"), ticket)
-//	note key   = Derive(ticket key, founding number)                 SipHash, for the kernel
+//	note key   = Derive(ticket key, bootstrap number)                 SipHash, for the kernel
 //	hash key   = Derive(ticket key, "hashes")                        for hashes of proposals
 //	cell key   = HKDF(master, "cells")
 //	node key   = HKDF(replica key)
-//	frame key  = HKDF(login key or node key, direction, kind of port, founding number, salt)
+//	frame key  = HKDF(login key or node key, direction, kind of port, bootstrap number, salt)
 //
 // A frame with [wire.FlagEncrypted] has one of these forms:
 //

@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-const founding = 99
+const bootstrap = 99
 
 func key(b byte) wire.Key { return wire.NewKey([wire.KeySize]byte{b}) }
 
@@ -15,7 +15,7 @@ var (
 	file = wire.Keys{Replica: key(1), Client: key(2)}
 	// base are the keys of a node's base port, and ports those of its replicas.
 	base  = ForNode(file, wire.EncryptionRequired)
-	ports = base.Founded(founding)
+	ports = base.Bootstrapped(bootstrap)
 	alice = issue(base, 7, file.Client, 0x1122334455667788)
 )
 
@@ -28,7 +28,7 @@ func issue(k *Keys, id wire.CredentialID, client wire.Key, random uint64) Login 
 }
 
 func newNode() *Cipher          { return NewCipher(ports, nil) }
-func newClient(l Login) *Cipher { return NewCipher(ForClient(l).Founded(founding), nil) }
+func newClient(l Login) *Cipher { return NewCipher(ForClient(l).Bootstrapped(bootstrap), nil) }
 
 // frame returns a frame with size bytes after its readable head. It has alice's ticket unless it is
 // for a node.

@@ -102,8 +102,8 @@ func TicketKey(noteMaster wire.Key, t wire.Ticket) wire.Key {
 }
 
 // NoteKey returns the key for the MACs of Propose and Noted.
-func NoteKey(ticketKey wire.Key, founding uint64) wire.Key {
-	return derive(ticketKey, forNotes, founding)
+func NoteKey(ticketKey wire.Key, bootstrap uint64) wire.Key {
+	return derive(ticketKey, forNotes, bootstrap)
 }
 
 // Login is a ticket and its secret keys.
@@ -130,11 +130,11 @@ func ParseLogin(b []byte) (l Login, ok bool) {
 	return l, l.Ticket.Random != 0
 }
 
-// Keys are the keys of a node or of a client, for one founding number. They never change, and any
+// Keys are the keys of a node or of a client, for one bootstrap number. They never change, and any
 // goroutine may use them. The nil Keys encrypt and decrypt nothing.
 type Keys struct {
-	founded  bool // for the ports of replicas
-	founding uint64
+	bootstrapped bool // for the ports of replicas
+	bootstrap    uint64
 	// A node has these. The first of each list comes from the keys under which it sends.
 	masters []master
 	nodes   []secret
@@ -168,21 +168,22 @@ func ForClient(current Login, earlier ...Login) *Keys {
 	return &Keys{logins: append([]Login{current}, earlier...)}
 }
 
-// Founded returns the keys for the ports of replicas in the cluster with that founding number.
-func (k *Keys) Founded(number uint64) *Keys {
+// Bootstrapped returns the keys for the ports of replicas in the cluster with that bootstrap
+// number.
+func (k *Keys) Bootstrapped(number uint64) *Keys {
 	if k == nil {
 		return nil
 	}
-	founded := *k
-	founded.founded, founded.founding = true, number
+	bootstrapped := *k
+	bootstrapped.bootstrapped, bootstrapped.bootstrap = true, number
 	if len(k.logins) > 0 {
-		founded.note = NoteKey(k.logins[0].ticketKey, number)
+		bootstrapped.note = NoteKey(k.logins[0].ticketKey, number)
 	}
-	return &founded
+	return &bootstrapped
 }
 
-// Founding returns the argument of [Keys.Founded].
-func (k *Keys) Founding() uint64 { return k.founding }
+// Bootstrap returns the argument of [Keys.Bootstrapped].
+func (k *Keys) Bootstrap() uint64 { return k.bootstrap }
 
 // EncryptsForNodes reports whether these are the keys of a node whose encryption is not off.
 func (k *Keys) EncryptsForNodes() bool { return k != nil && k.toNodes }
@@ -197,7 +198,7 @@ func (k *Keys) Ticket() wire.Ticket {
 
 // OfStreams returns k if these are a client's keys for the ports of replicas, and otherwise nil.
 func (k *Keys) OfStreams() *Keys {
-	if k.Ticket().Clear() || !k.founded {
+	if k.Ticket().Clear() || !k.bootstrapped {
 		return nil
 	}
 	return k
@@ -269,7 +270,7 @@ func (k *Keys) noteKey(t wire.Ticket) (wire.Key, bool) {
 	if !ok {
 		return wire.Key{}, false
 	}
-	return NoteKey(ticketKey, k.founding), true
+	return NoteKey(ticketKey, k.bootstrap), true
 }
 
 func (k *Keys) masterOf(t wire.Ticket) *master {

@@ -103,7 +103,7 @@ func alteredFrameOpens() string {
 
 // opensElsewhere shows frames to other ports and clusters with the same key file.
 func opensElsewhere() string {
-	all := []*Keys{base, base.Founded(0), ports}
+	all := []*Keys{base, base.Bootstrapped(0), ports}
 	for _, kind := range []wire.Kind{wire.KindEntries, wire.KindRead} {
 		for i, from := range all {
 			for j, to := range all {
@@ -137,13 +137,13 @@ func borrowedKeysWork() string {
 
 // zeroKeysCount uses the keys that anybody can derive from the unset keys of a file.
 func zeroKeysCount() string {
-	if ForNode(wire.Keys{}, wire.EncryptionOn) != nil || ForNode(wire.Keys{}.Founded(founding), wire.EncryptionOn) != nil {
+	if ForNode(wire.Keys{}, wire.EncryptionOn) != nil || ForNode(wire.Keys{}.Bootstrapped(bootstrap), wire.EncryptionOn) != nil {
 		return "a node without keys has secrets"
 	}
 	for _, m := range []master{newMaster(wire.Key{}, wire.Key{}), newMaster(wire.Key{}, file.Client), newMaster(file.Replica, wire.Key{})} {
 		l := issue(&Keys{masters: []master{m}}, 0, m.client, 1)
 		f := frame(wire.KindSubmit, 5)
-		if f.Ticket = l.Ticket; arrives(newClient(l), NewCipher(ForNode(file, wire.EncryptionOn).Founded(founding), nil), f) {
+		if f.Ticket = l.Ticket; arrives(newClient(l), NewCipher(ForNode(file, wire.EncryptionOn).Bootstrapped(bootstrap), nil), f) {
 			return "a ticket under a zero key is valid"
 		}
 	}
@@ -161,7 +161,9 @@ func changeOfKeysFails() string {
 	takes := func(k wire.Keys, key wire.Key) bool {
 		return key == k.Replica || key == k.Client || key == k.AcceptOnly.Replica || key == k.AcceptOnly.Client
 	}
-	node := func(k wire.Keys) *Cipher { return NewCipher(ForNode(k, wire.EncryptionOn).Founded(founding), nil) }
+	node := func(k wire.Keys) *Cipher {
+		return NewCipher(ForNode(k, wire.EncryptionOn).Bootstrapped(bootstrap), nil)
+	}
 	for i, from := range steps {
 		for j, to := range steps {
 			if ok := arrives(node(from), node(to), frame(wire.KindEntries, 50)); ok != takes(to, from.Replica) {

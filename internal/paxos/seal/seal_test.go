@@ -40,7 +40,7 @@ func TestKnownAnswers(t *testing.T) {
 		keys      *Keys
 		macAndEnd string
 	}{
-		{wire.KindFounding, base, "0000000000000000 5000019c72 7f3153c16c4c713da8cd773fc48224d2"},
+		{wire.KindBootstrap, base, "0000000000000000 5000019c72 7f3153c16c4c713da8cd773fc48224d2"},
 		{wire.KindAccept, ports, "521398a0c5e3259f 457ea2fc8e 3ab08c31e8d46f3c6cee44dccd548362"},
 		{wire.KindRead, ports, "0000000000000000 21b54f2a5e d4e20fcc871f398abd0db3b63aeb43ae"},
 		{wire.KindReadReply, ports, "0000000000000000 93e9cc990d fbf732b678309397732f56cb08cf2eb8"},
@@ -109,7 +109,7 @@ func TestTheCopyOfABroadcastIsValid(t *testing.T) {
 }
 
 func TestWhatEachModeSendsInClear(t *testing.T) {
-	off := NewCipher(ForNode(file, wire.EncryptionOff).Founded(founding), nil)
+	off := NewCipher(ForNode(file, wire.EncryptionOff).Bootstrapped(bootstrap), nil)
 	for _, c := range []struct {
 		name   string
 		cipher *Cipher
@@ -142,7 +142,7 @@ func TestNothingIsEncryptedWithoutASalt(t *testing.T) {
 }
 
 func TestStoredFramesStayAsTheyAre(t *testing.T) {
-	other := NewCipher(ForNode(wire.Keys{Replica: key(3), Client: key(4)}, wire.EncryptionOn).Founded(founding), nil)
+	other := NewCipher(ForNode(wire.Keys{Replica: key(3), Client: key(4)}, wire.EncryptionOn).Bootstrapped(bootstrap), nil)
 	for _, kind := range []wire.Kind{wire.KindAccept, wire.KindPropose} {
 		from, to := ends(kind)
 		f := frame(kind, 50)
@@ -167,7 +167,7 @@ func TestStoredFramesStayAsTheyAre(t *testing.T) {
 func FuzzOpen(f *testing.F) {
 	// With two replica keys, a frame of a node is tried under both.
 	changing := ForNode(wire.Keys{Replica: key(3), Client: key(4), AcceptOnly: wire.AcceptOnlyKeys{Replica: file.Replica, Client: file.Client}},
-		wire.EncryptionOn).Founded(founding)
+		wire.EncryptionOn).Bootstrapped(bootstrap)
 	sent := map[wire.Kind][]byte{}
 	for _, kind := range forms {
 		sent[kind] = encrypt(NewCipher(ports, strings.NewReader("0123456789ab")), frame(kind, 20))

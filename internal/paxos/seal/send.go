@@ -76,7 +76,7 @@ func (c *Cipher) newSender(ch channel) (s *Sender, err error) {
 	if t.Clear() {
 		base = c.keys.nodes[0]
 	} else if l, ok := c.keys.login(t); ok {
-		base, s.note = l.key, NoteKey(l.ticketKey, c.keys.founding)
+		base, s.note = l.key, NoteKey(l.ticketKey, c.keys.bootstrap)
 	} else {
 		return nil, fmt.Errorf("%w: a ticket of credential %v", ErrKey, t.Credential)
 	}

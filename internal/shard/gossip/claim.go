@@ -24,7 +24,7 @@ type Refusal struct {
 // claim is how the node takes its name, and keeps it.
 type claim struct {
 	directory.Claim
-	// entries is the wait for the facts of other nodes, since the founding number became known.
+	// entries is the wait for the facts of other nodes, since the bootstrap number became known.
 	entries silence
 	// holder is the process that the directory has under the name, while it is asked.
 	holder holder
@@ -67,7 +67,7 @@ func (h *holder) state(entry directory.Node, now wire.Time) directory.Holder {
 // informed reports whether the node knows enough to take its name. An empty data directory waits
 // for the facts of half of the other nodes.
 func (c *Core) informed() bool {
-	if c.founding.number == 0 {
+	if c.bootstrap.number == 0 {
 		return false
 	}
 	heard := 0
@@ -76,7 +76,7 @@ func (c *Core) informed() bool {
 			heard++
 		}
 	}
-	return c.known.Founder(c.claim.Self.Disk) || c.claim.Held || 2*heard >= len(c.peers) || c.claim.entries.over(c.now)
+	return c.known.BootstrapNode(c.claim.Self.Disk) || c.claim.Held || 2*heard >= len(c.peers) || c.claim.entries.over(c.now)
 }
 
 // keepName takes the node's name, and checks that it still has it.
@@ -126,5 +126,5 @@ func (c *Core) hearHolder(reply *Message) {
 		c.askHolder()
 		return
 	}
-	h.answers = uint64(reply.Chosen) == c.founding.number && (got.Name == c.claim.Self.Name || got.Name == "" && h.entry.Disks == 0)
+	h.answers = uint64(reply.Chosen) == c.bootstrap.number && (got.Name == c.claim.Self.Name || got.Name == "" && h.entry.Disks == 0)
 }

@@ -26,10 +26,10 @@ func TestAStallIsNoSilence(t *testing.T) {
 	}
 }
 
-// The answer of a node counts for its layout, although the founding number was not settled then.
+// The answer of a node counts for its layout, although the bootstrap number was not settled then.
 func TestAnEarlyAnswerSupportsALayout(t *testing.T) {
-	c := Core{founding: &founding{others: []counterpart{{number: 7}, {number: 8}}}, peers: []Peer{{layout: 1}, {layout: 2}}}
-	if !c.supported(&directory.Metadata{Founding: 7, Layout: 1}) || c.supported(&directory.Metadata{Founding: 7, Layout: 2}) {
+	c := Core{bootstrap: &bootstrap{others: []counterpart{{number: 7}, {number: 8}}}, peers: []Peer{{layout: 1}, {layout: 2}}}
+	if !c.supported(&directory.Metadata{Bootstrap: 7, Layout: 1}) || c.supported(&directory.Metadata{Bootstrap: 7, Layout: 2}) {
 		t.Error("only the first layout has a node of the founding")
 	}
 }

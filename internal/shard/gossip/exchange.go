@@ -8,11 +8,11 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// drawsNone is the view in the question of a node that will draw no founding number. Earlier
+// drawsNone is the view in the question of a node that will draw no bootstrap number. Earlier
 // versions send 0, and show that only by having a number.
 const drawsNone wire.View = 1
 
-// ask asks other nodes for the founding number. It goes on when all have the same number: the
+// ask asks other nodes for the bootstrap number. It goes on when all have the same number: the
 // questions and answers carry the directory, and show which nodes run.
 func (c *Core) ask() {
 	c.follow()
@@ -21,7 +21,7 @@ func (c *Core) ask() {
 		c.askAt = min(c.now.Add(AskSoon), c.listenUntil)
 		return
 	}
-	f := c.founding
+	f := c.bootstrap
 	if f.founds = c.claim.Self.Founds; f.number == 0 {
 		if f.conclude(); f.number != 0 { // there is no other node
 			c.beginMetadata(true)
@@ -44,7 +44,7 @@ func (c *Core) ask() {
 // askPeer asks a node if it is time, and returns when to look at it again. One that has to learn
 // something is asked at once, and one that is silent every [AskSoon].
 func (c *Core) askPeer(i int) (due wire.Time) {
-	f, p := c.founding, &c.peers[i]
+	f, p := c.bootstrap, &c.peers[i]
 	if f.others[i].nonce == 0 {
 		return c.now.Add(AskSoon) // it has answered in this round
 	}
@@ -93,21 +93,21 @@ func (c *Core) greet() {
 
 // greetAgain repeats a greeting with the proof that it lacked, once in a round. Nobody asks a
 // removed node in turn, so only this answer tells it of its removal. A node with an empty data
-// directory takes no facts from there, because they could be of any founding.
+// directory takes no facts from there, because they could be of any bootstrap.
 func (c *Core) greetAgain(to wire.Addr, proof wire.Op) {
-	if i := slices.Index(c.greeted, to); i >= 0 && c.claim.Held && c.founding.number != 0 {
+	if i := slices.Index(c.greeted, to); i >= 0 && c.claim.Held && c.bootstrap.number != 0 {
 		c.greeted = slices.Delete(c.greeted, i, i+1)
 		c.question(to, 0, proof, c.newsFor(nil))
 	}
 }
 
-// question sends a question for the founding number. What is lost is asked again.
+// question sends a question for the bootstrap number. What is lost is asked again.
 func (c *Core) question(to wire.Addr, nonce, proof wire.Op, news *directory.News) {
 	if !to.IsValid() {
 		return
 	}
-	header := wire.Header{Kind: wire.KindFounding, Op: nonce, Chosen: proof}
-	if !c.founding.mayDraw() {
+	header := wire.Header{Kind: wire.KindBootstrap, Op: nonce, Chosen: proof}
+	if !c.bootstrap.mayDraw() {
 		header.View = drawsNone
 	}
 	c.ready.Send = append(c.ready.Send, Message{Addr: to, Header: header, News: news})
@@ -119,14 +119,14 @@ func (c *Core) answer(wall int64, question *Message) {
 	from, got := question.Addr, question.News
 	c.meet(from, got)
 	i := c.sender(question)
-	if i >= 0 && c.founding.number == 0 && got.Disk == 0 && c.peers[i].Name == FounderOf(c.cfg.Listed) {
-		if c.founding.askAgain(); !c.allBlank() {
+	if i >= 0 && c.bootstrap.number == 0 && got.Disk == 0 && c.peers[i].Name == BootstrapNodeOf(c.cfg.Listed) {
+		if c.bootstrap.askAgain(); !c.allBlank() {
 			return // it asks again, and could not draw a number yet
 		}
-		c.oldFounder.asks(question.Op)
+		c.oldBootstrapNode.asks(question.Op)
 	}
-	number, process := c.founding.asked(question.View != drawsNone && got.Metadata.Founding == 0)
-	reply := Message{Addr: from, Header: wire.Header{Kind: wire.KindFoundingReply, View: wire.View(process), Op: question.Op, Chosen: wire.Op(number)}}
+	number, process := c.bootstrap.asked(question.View != drawsNone && got.Metadata.Bootstrap == 0)
+	reply := Message{Addr: from, Header: wire.Header{Kind: wire.KindBootstrapReply, View: wire.View(process), Op: question.Op, Chosen: wire.Op(number)}}
 	news := c.merge(got)
 	if news && got.Disk == 0 && i < 0 {
 		c.ready.Commands = append(c.ready.Commands, from)
@@ -150,10 +150,10 @@ func (c *Core) answer(wall int64, question *Message) {
 	}
 }
 
-// learn processes an answer. The founder asks again at once, because it needs two answers from each
-// node.
+// learn processes an answer. The bootstrap node asks again at once, because it needs two answers
+// from each node.
 func (c *Core) learn(reply *Message) {
-	f, from, got, theirs := c.founding, reply.Addr, reply.News, uint64(reply.Chosen)
+	f, from, got, theirs := c.bootstrap, reply.Addr, reply.News, uint64(reply.Chosen)
 	who := slices.IndexFunc(f.others, func(o counterpart) bool { return o.nonce == uint64(reply.Op) })
 	switch {
 	case reply.Op == 0 && got.Proof != 0:
@@ -185,8 +185,8 @@ func (c *Core) learn(reply *Message) {
 	f.answered(uint64(reply.Op), theirs, uint64(reply.View))
 	p.Missed, p.answeredAt = 0, c.now
 	p.disk, p.digest, p.earlierDigest, p.layout = got.Disk, got.Digest, got.EarlierDigest, got.Metadata.Layout
-	if p.Name == FounderOf(c.cfg.Listed) && c.oldFounder.run != reply.View {
-		c.oldFounder = oldFounder{run: reply.View}
+	if p.Name == BootstrapNodeOf(c.cfg.Listed) && c.oldBootstrapNode.run != reply.View {
+		c.oldBootstrapNode = oldBootstrapNode{run: reply.View}
 	}
 	if had == 0 && f.number != 0 {
 		c.beginMetadata(theirs == 0)

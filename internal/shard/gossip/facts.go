@@ -39,7 +39,7 @@ func (c *Core) Command(now wire.Time, got *directory.News) (answer *directory.Ne
 func (c *Core) newsFor(p *Peer) *directory.News {
 	known := &c.file.Metadata
 	out := &directory.News{Disk: c.claim.Self.Disk, Name: c.Name(), Unnumbered: c.cfg.Unnumbered, Digest: c.digest, EarlierDigest: c.earlierDigest}
-	out.Metadata = directory.Metadata{Founding: known.Founding, Layout: known.Layout}
+	out.Metadata = directory.Metadata{Bootstrap: known.Bootstrap, Layout: known.Layout}
 	if own, ok := known.Node(out.Name); ok && own.Disk == out.Disk {
 		out.Metadata.Nodes = []directory.Node{own}
 	} else {
@@ -84,20 +84,21 @@ func (c *Core) merge(got *directory.News) (news bool) {
 	return true
 }
 
-// supported reports whether some node has answered with the founding and the layout of a directory.
+// supported reports whether some node has answered with the bootstrap and the layout of a
+// directory.
 func (c *Core) supported(known *directory.Metadata) bool {
 	for i := range c.peers {
-		if c.founding.others[i].number == known.Founding && c.peers[i].layout == known.Layout {
+		if c.bootstrap.others[i].number == known.Bootstrap && c.peers[i].layout == known.Layout {
 			return true
 		}
 	}
 	return false
 }
 
-// differs reports whether a node of this founding and layout answers, and has other facts.
+// differs reports whether a node of this bootstrap and layout answers, and has other facts.
 func (c *Core) differs(i int) bool {
 	p := &c.peers[i]
-	if p.earlierDigest == 0 || p.Missed > SomeMissed || c.founding.others[i].number != c.founding.number {
+	if p.earlierDigest == 0 || p.Missed > SomeMissed || c.bootstrap.others[i].number != c.bootstrap.number {
 		return false
 	}
 	return p.layout == c.known.Layout && p.digest != c.digest && (p.digest != 0 || p.earlierDigest != c.earlierDigest)

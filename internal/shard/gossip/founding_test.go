@@ -6,30 +6,30 @@ import (
 	"testing"
 )
 
-// foundingModel simulates only the founding of a cluster. Most messages arrive at once. Any message
-// can also arrive late, several times, or never.
-type foundingModel struct {
+// bootstrapModel simulates only the bootstrap of a cluster. Most messages arrive at once. Any
+// message can also arrive late, several times, or never.
+type bootstrapModel struct {
 	rand  *rand.Rand
-	nodes []foundingNode
-	sent  []foundingMessage // and about to arrive
-	late  []foundingMessage
+	nodes []bootstrapNode
+	sent  []bootstrapMessage // and about to arrive
+	late  []bootstrapMessage
 	// log has the events of the run, for the report of a failure.
 	log []string
 }
 
-type foundingNode struct {
-	process *founding // nil while the node is down
+type bootstrapNode struct {
+	process *bootstrap // nil while the node is down
 	disk    uint64
 }
 
-type foundingMessage struct {
+type bootstrapMessage struct {
 	from, to           int
 	question, mayDraw  bool
 	nonce, number, run uint64
 }
 
-func (m *foundingModel) start(i int) {
-	m.nodes[i].process = newFounding(m.nodes[i].disk, i == 0, len(m.nodes)-1, func() uint64 { return m.rand.Uint64() | 1 })
+func (m *bootstrapModel) start(i int) {
+	m.nodes[i].process = newBootstrap(m.nodes[i].disk, i == 0, len(m.nodes)-1, func() uint64 { return m.rand.Uint64() | 1 })
 }
 
 // other returns the node that has an index among the peers of node i. index is the reverse.
@@ -48,23 +48,23 @@ func index(i, other int) int {
 }
 
 // speak sends the questions of a node.
-func (m *foundingModel) speak(i int) {
+func (m *bootstrapModel) speak(i int) {
 	if p := m.nodes[i].process; p != nil {
 		for o := range p.others {
 			if nonce := p.others[o].nonce; nonce != 0 {
-				m.sent = append(m.sent, foundingMessage{from: i, to: other(i, o), question: true, mayDraw: p.mayDraw(), nonce: nonce})
+				m.sent = append(m.sent, bootstrapMessage{from: i, to: other(i, o), question: true, mayDraw: p.mayDraw(), nonce: nonce})
 			}
 		}
 	}
 }
 
-func (m *foundingModel) deliver(d foundingMessage) {
+func (m *bootstrapModel) deliver(d bootstrapMessage) {
 	p := m.nodes[d.to].process
 	switch {
 	case p == nil:
 	case d.question:
 		number, run := p.asked(d.mayDraw)
-		m.sent = append(m.sent, foundingMessage{from: d.to, to: d.from, nonce: d.nonce, number: number, run: run})
+		m.sent = append(m.sent, bootstrapMessage{from: d.to, to: d.from, nonce: d.nonce, number: number, run: run})
 	default:
 		before := p.number
 		if who := p.answered(d.nonce, d.number, d.run); who >= 0 && who != index(d.to, d.from) {
@@ -77,7 +77,7 @@ func (m *foundingModel) deliver(d foundingMessage) {
 }
 
 // step performs one random event.
-func (m *foundingModel) step() {
+func (m *bootstrapModel) step() {
 	i := m.rand.IntN(len(m.nodes))
 	n := &m.nodes[i]
 	switch draw := m.rand.IntN(100); {
@@ -108,8 +108,8 @@ func (m *foundingModel) step() {
 	}
 }
 
-// agreed returns the only founding number that processes and disks know, or 0.
-func (m *foundingModel) agreed() (number uint64, err error) {
+// agreed returns the only bootstrap number that processes and disks know, or 0.
+func (m *bootstrapModel) agreed() (number uint64, err error) {
 	for i, n := range m.nodes {
 		known := []uint64{n.disk}
 		if n.process != nil {
@@ -125,13 +125,13 @@ func (m *foundingModel) agreed() (number uint64, err error) {
 	return number, nil
 }
 
-// A cluster never has two founding numbers at the same time, whatever nodes crash or lose their
+// A cluster never has two bootstrap numbers at the same time, whatever nodes crash or lose their
 // disks, and whatever messages are late, duplicated or lost. It has one as soon as all nodes run
 // and can reach each other.
-func TestAClusterIsFoundedOnce(t *testing.T) {
-	founded := 0
+func TestAClusterIsBootstrappedOnce(t *testing.T) {
+	bootstrapped := 0
 	for seed := range uint64(3000) {
-		m := &foundingModel{rand: rand.New(rand.NewPCG(seed, 0)), nodes: make([]foundingNode, 2+seed%3)}
+		m := &bootstrapModel{rand: rand.New(rand.NewPCG(seed, 0)), nodes: make([]bootstrapNode, 2+seed%3)}
 		for range 400 {
 			m.step()
 			if _, err := m.agreed(); err != nil {
@@ -139,7 +139,7 @@ func TestAClusterIsFoundedOnce(t *testing.T) {
 			}
 		}
 		if number, _ := m.agreed(); number != 0 {
-			founded++
+			bootstrapped++
 		}
 		for i := range m.nodes {
 			if m.nodes[i].process == nil {
@@ -166,13 +166,13 @@ func TestAClusterIsFoundedOnce(t *testing.T) {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
-	if founded < 500 {
-		t.Errorf("only %d clusters were founded under faults: this test has lost its point", founded)
+	if bootstrapped < 500 {
+		t.Errorf("only %d clusters were founded under faults: this test has lost its point", bootstrapped)
 	}
 }
 
 // settled reports whether the number is known, here and to all others.
-func (f *founding) settled() bool {
+func (f *bootstrap) settled() bool {
 	for i := range f.others {
 		if f.others[i].number != f.number {
 			return false

@@ -23,7 +23,7 @@ const (
 	SomeMissed = 3
 	// AnswerValidity is how long the last answer of a node counts.
 	AnswerValidity = (SomeMissed + 2) * AskEvery
-	// SilentAfter is how long a node without a founding number waits for an answer that could
+	// SilentAfter is how long a node without a bootstrap number waits for an answer that could
 	// change which number it takes. That choice is for good. manyMissed is the same in questions.
 	SilentAfter = 10 * wire.Second
 	manyMissed  = int(SilentAfter / AskSoon)
@@ -38,9 +38,9 @@ type Config struct {
 	Claim directory.Claim
 	// Listed are the nodes of its configuration. Seeds are asked while some node is silent.
 	Listed, Seeds []topology.Node
-	// FoundingWait is how long it listens for an existing cluster before it founds one.
-	FoundingWait wire.Duration
-	// Recalled: the founding number was in the data directory. Unnumbered: a promise was there
+	// BootstrapWait is how long it listens for an existing cluster before it founds one.
+	BootstrapWait wire.Duration
+	// Recalled: the bootstrap number was in the data directory. Unnumbered: a promise was there
 	// without one, so the cluster is not new. Keyless: the cluster has no keys.
 	Recalled, Unnumbered, Keyless bool
 	// Overhead is how many bytes encryption adds to its frames.
@@ -52,7 +52,7 @@ type Config struct {
 	Draw func() uint64
 }
 
-// Message is a frame of [wire.KindFounding] or [wire.KindFoundingReply], from or to an address.
+// Message is a frame of [wire.KindBootstrap] or [wire.KindBootstrapReply], from or to an address.
 type Message struct {
 	Addr wire.Addr
 	wire.Header
@@ -96,11 +96,11 @@ type Core struct {
 	// ballot is the highest one that a command has announced to this process.
 	ballot directory.Ballot
 
-	founding    *founding
-	oldFounder  oldFounder
-	listenUntil wire.Time // the end of [Config.FoundingWait]
-	unnumbered  bool      // another node has reported [Config.Unnumbered]
-	claim       claim
+	bootstrap        *bootstrap
+	oldBootstrapNode oldBootstrapNode
+	listenUntil      wire.Time // the end of [Config.BootstrapWait]
+	unnumbered       bool      // another node has reported [Config.Unnumbered]
+	claim            claim
 
 	peers     []Peer    // the other nodes, in the order of founding.others
 	askAt     wire.Time // when they are to be asked again
@@ -112,7 +112,7 @@ type Core struct {
 // cluster to join, or one that is made from the configuration.
 func New(cfg Config, file directory.File) *Core {
 	c := &Core{cfg: cfg, known: file.Metadata.Clone(), file: file, view: &View{}, claim: claim{Claim: cfg.Claim}, greetedAt: never}
-	c.founding = newFounding(c.known.Founding, false, 0, cfg.Draw)
+	c.bootstrap = newBootstrap(c.known.Bootstrap, false, 0, cfg.Draw)
 	c.changed()
 	return c
 }
@@ -124,8 +124,8 @@ func (c *Core) Start(now wire.Time) {
 	if ip := c.cfg.Resolved(c.claim.Self.Host); !ip.IsUnspecified() {
 		c.claim.Self.IP = ip
 	}
-	if c.claim.Self.Founds && c.founding.number == 0 {
-		c.listenUntil = now.Add(c.cfg.FoundingWait)
+	if c.claim.Self.Founds && c.bootstrap.number == 0 {
+		c.listenUntil = now.Add(c.cfg.BootstrapWait)
 	}
 	c.follow()
 }
@@ -133,7 +133,7 @@ func (c *Core) Start(now wire.Time) {
 // Step processes an authentic message of the node's cluster. wall is the time of day.
 func (c *Core) Step(now wire.Time, wall int64, m *Message) {
 	c.now = now
-	if m.Kind == wire.KindFounding {
+	if m.Kind == wire.KindBootstrap {
 		c.answer(wall, m)
 	} else {
 		c.learn(m)

@@ -161,9 +161,9 @@ var scenarios = map[string]func() string{
 		c.delay = AskSoon
 		c.start("a", "10.0.0.1", c.emptyDisk())
 		b := c.start("b", "10.0.0.2", c.emptyDisk())
-		toC := b.founding.others[1].nonce
+		toC := b.bootstrap.others[1].nonce
 		c.run(AskSoon * 3 / 2)
-		if b.founding.others[1].nonce == toC {
+		if b.bootstrap.others[1].nonce == toC {
 			return "b has told the founder that it knows no number, and would take one from a late answer"
 		}
 		return ""
@@ -213,7 +213,7 @@ var scenarios = map[string]func() string{
 		c := bootstrapped()
 		ask := func(proof wire.Op, bytes int) *directory.News {
 			c.runs[0].Ready()
-			c.runs[0].Step(c.now, 0, &Message{netip.MustParseAddrPort("10.0.0.9:1"), wire.Header{Kind: wire.KindFounding, Chosen: proof}, &directory.News{}, bytes})
+			c.runs[0].Step(c.now, 0, &Message{netip.MustParseAddrPort("10.0.0.9:1"), wire.Header{Kind: wire.KindBootstrap, Chosen: proof}, &directory.News{}, bytes})
 			return c.runs[0].Ready().Send[0].News
 		}
 		if got := ask(0, 100); ask(0, 1) != nil || got.Metadata.Complete() || !ask(got.Proof, 100).Metadata.Complete() {

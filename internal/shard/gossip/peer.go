@@ -19,12 +19,12 @@ type Peer struct {
 	Addr, called wire.Addr
 	// Caller: it is not in the view, but has this node in its directory. See [Core.meet].
 	Caller bool
-	// Informs: it has answered with the founding number of this node, so its facts are known.
+	// Informs: it has answered with the bootstrap number of this node, so its facts are known.
 	Informs bool
 	// Missed counts the questions since its last answer.
 	Missed int
 	// Heard is when it last sent a message; at first, when this node learned of it. ForeignAt is
-	// when it last had another founding number than this node.
+	// when it last had another bootstrap number than this node.
 	Heard, ForeignAt wire.Time
 	// Number and Foreign are set only by [Core.Peers]. See [Core.numberOf] and [Core.foreign].
 	Number  uint64
@@ -83,7 +83,7 @@ func (c *Core) addPeer(name string) int {
 		return i
 	}
 	c.peers = append(c.peers, Peer{Node: topology.Node{Name: name}, Caller: true, Heard: c.now, ForeignAt: never, askedAt: never, answeredAt: never})
-	c.founding.others = append(c.founding.others, counterpart{nonce: c.cfg.Draw()})
+	c.bootstrap.others = append(c.bootstrap.others, counterpart{nonce: c.cfg.Draw()})
 	return len(c.peers) - 1
 }
 
@@ -102,7 +102,7 @@ func (c *Core) follow() {
 			}
 			entry, _ := v.Metadata.Node(node.Name)
 			p.Host, p.Port = entry.Host, entry.Port
-			p.Caller, p.often = false, entry.Founds && !v.Metadata.Founder(c.claim.Self.Disk)
+			p.Caller, p.often = false, entry.Founds && !v.Metadata.BootstrapNode(c.claim.Self.Disk)
 		}
 	}
 	for i := len(c.peers) - 1; i >= 0; i-- {
@@ -112,17 +112,17 @@ func (c *Core) follow() {
 		}
 		if _, listed := c.view.Bases[p.Name]; !listed && (!p.Caller || !p.called.IsValid()) {
 			c.ready.Gone = append(c.ready.Gone, p.Name)
-			c.peers, c.founding.others = slices.Delete(c.peers, i, i+1), slices.Delete(c.founding.others, i, i+1)
+			c.peers, c.bootstrap.others = slices.Delete(c.peers, i, i+1), slices.Delete(c.bootstrap.others, i, i+1)
 		}
 	}
 }
 
-// meet makes a peer of a node that belongs to a founding which this one does not know. The
+// meet makes a peer of a node that belongs to a bootstrap which this one does not know. The
 // configuration may be out of date, and lack that node or its address. If this node is empty, it
-// must not found a cluster then, but join that one. If it has founded one already, it must say so.
-// The frame may be a recorded one, so only the answer to a question counts.
+// must not found a cluster then, but join that one. If it has bootstrapped one already, it must say
+// so. The frame may be a recorded one, so only the answer to a question counts.
 func (c *Core) meet(from wire.Addr, got *directory.News) {
-	own, theirs := c.founding.number, got.Metadata.Founding
+	own, theirs := c.bootstrap.number, got.Metadata.Bootstrap
 	if got.Name == "" || got.Name == c.claim.Self.Name || theirs == 0 || theirs == own {
 		return
 	}
@@ -136,43 +136,43 @@ func (c *Core) meet(from wire.Addr, got *directory.News) {
 	}
 }
 
-// Standing compares the founding number of a node with those of the others.
+// Standing compares the bootstrap number of a node with those of the others.
 type Standing struct {
 	// Number is that of the node, and Majority that of more than half of all nodes. Each may be 0.
 	Number, Majority uint64
 	// See [Core.outvoted] and [Core.unconfirmed].
 	Outvoted, Unconfirmed bool
-	// Recalled is that of [Config]. Founder: the cluster was founded with this data directory.
-	// Unnumbered: it had served before, without a number.
-	Recalled, Founder, Unnumbered bool
+	// Recalled is that of [Config]. BootstrapNode: the cluster was bootstrapped with this data
+	// directory. Unnumbered: it had served before, without a number.
+	Recalled, BootstrapNode, Unnumbered bool
 }
 
 // Standing returns the present standing of the node.
 func (c *Core) Standing() Standing {
-	founder := c.known.Founder(c.claim.Self.Disk)
+	bootstrapNode := c.known.BootstrapNode(c.claim.Self.Disk)
 	return Standing{
-		Number: c.founding.number, Majority: c.majority(), Outvoted: c.outvoted(), Unconfirmed: c.unconfirmed(),
-		Recalled: c.cfg.Recalled, Founder: founder, Unnumbered: c.cfg.Unnumbered || founder && c.unnumbered,
+		Number: c.bootstrap.number, Majority: c.majority(), Outvoted: c.outvoted(), Unconfirmed: c.unconfirmed(),
+		Recalled: c.cfg.Recalled, BootstrapNode: bootstrapNode, Unnumbered: c.cfg.Unnumbered || bootstrapNode && c.unnumbered,
 	}
 }
 
-// numberOf returns the founding number of another node, or 0 if it has none or is silent.
+// numberOf returns the bootstrap number of another node, or 0 if it has none or is silent.
 func (c *Core) numberOf(i int) uint64 {
 	if c.now.Sub(c.peers[i].answeredAt) > AnswerValidity {
 		return 0
 	}
-	return c.founding.others[i].number
+	return c.bootstrap.others[i].number
 }
 
-// foreign reports whether another node answers with another founding number than this one has.
+// foreign reports whether another node answers with another bootstrap number than this one has.
 func (c *Core) foreign(i int) bool {
-	own, theirs := c.founding.number, c.numberOf(i)
+	own, theirs := c.bootstrap.number, c.numberOf(i)
 	return own != 0 && theirs != 0 && theirs != own
 }
 
-// majority returns the founding number that more than half of all nodes have, or 0.
+// majority returns the bootstrap number that more than half of all nodes have, or 0.
 func (c *Core) majority() uint64 {
-	nodes := map[uint64]int{c.founding.number: 1}
+	nodes := map[uint64]int{c.bootstrap.number: 1}
 	for i := range c.peers {
 		nodes[c.numberOf(i)]++
 	}
@@ -184,14 +184,14 @@ func (c *Core) majority() uint64 {
 	return 0
 }
 
-// outvoted reports whether more than half of all nodes belong to one other founding. A node that
+// outvoted reports whether more than half of all nodes belong to one other bootstrap. A node that
 // is a cluster of its own is outvoted by one other that counts it in.
 func (c *Core) outvoted() bool {
 	most := c.majority()
 	if len(c.peers) == 1 && c.peers[0].Caller && c.foreign(0) {
 		return true
 	}
-	return most != 0 && most != c.founding.number
+	return most != 0 && most != c.bootstrap.number
 }
 
 // doubtTime is for how long after its start a node waits for the others to confirm its number.
@@ -204,9 +204,9 @@ func (c *Core) unconfirmed() bool {
 		slices.ContainsFunc(c.peers, func(p Peer) bool { return p.answeredAt == never })
 }
 
-// shuns reports whether a node is of another founding, and would accept the frames of this one: it
+// shuns reports whether a node is of another bootstrap, and would accept the frames of this one: it
 // runs an earlier version, in a cluster without keys.
 func (c *Core) shuns(i int) bool {
-	theirs := c.founding.others[i].number
-	return c.cfg.Keyless && c.peers[i].disk == 0 && theirs != 0 && theirs != c.founding.number
+	theirs := c.bootstrap.others[i].number
+	return c.cfg.Keyless && c.peers[i].disk == 0 && theirs != 0 && theirs != c.bootstrap.number
 }

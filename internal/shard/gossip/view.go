@@ -107,7 +107,7 @@ func (v *View) TopologyReply(known slots.Entries) txn.TopologyReply {
 		reply.Epochs = append(reply.Epochs, s.Epoch)
 	}
 	if d.Resharded() {
-		reply.Founded, reply.Slots = d.Map.Shards, d.Slots
+		reply.Bootstrapped, reply.Slots = d.Map.Shards, d.Slots
 	}
 	return reply
 }

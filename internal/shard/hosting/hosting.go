@@ -55,9 +55,9 @@ func Members(id wire.ShardID, m paxos.Membership) func(*directory.Metadata) bool
 }
 
 // First returns the promise for [replica.Boot]. It has a replica number only while the shard has
-// the members of its founding, because later a number says nothing about the owner of a disk.
+// the members of its bootstrap, because later a number says nothing about the owner of a disk.
 func (n *News) First() paxos.Promise {
-	p := paxos.Promise{Cluster: wire.ClusterID(n.Metadata.Cluster), Group: n.Shard, Replica: paxos.Guest, Founding: n.Metadata.Founding}
+	p := paxos.Promise{Cluster: wire.ClusterID(n.Metadata.Cluster), Group: n.Shard, Replica: paxos.Guest, Bootstrap: n.Metadata.Bootstrap}
 	if s := n.Metadata.Shard(n.Shard); s.Epoch.Configuration() == 0 && slices.Contains(s.Members, n.Name) {
 		p.Replica = wire.ReplicaID(slices.Index(s.Members, n.Name))
 	}

@@ -99,7 +99,7 @@ func (r *replacement) round(read *directory.Metadata, question *directory.News) 
 	if err != nil {
 		return s, err
 	}
-	if s.Metadata.Founding != read.Founding {
+	if s.Metadata.Bootstrap != read.Bootstrap {
 		return s, errDoubtful
 	}
 	s.Metadata.Merge(read)

@@ -24,7 +24,7 @@ var raceNodes = []string{"a", "b", "c"}
 
 // ask reaches the nodes one by one. Other commands run in between.
 func (r *race) ask(question *directory.News, yield func(struct{}) bool) State {
-	s := State{Metadata: directory.Metadata{Founding: 1}, Nodes: map[string]Presence{}}
+	s := State{Metadata: directory.Metadata{Bootstrap: 1}, Nodes: map[string]Presence{}}
 	for _, i := range r.Perm(len(r.nodes)) {
 		if yield(struct{}{}); r.lossy && r.IntN(3) == 0 {
 			continue
@@ -50,7 +50,7 @@ func (r *race) command(name string) iter.Seq[struct{}] {
 func runRace(seed uint64) string {
 	r := race{Rand: rand.New(rand.NewPCG(seed, 0)), lossy: seed%2 == 0, results: map[string]error{}}
 	for i := range r.nodes { // the ballot is that of a command that was killed
-		r.nodes[i] = State{Metadata: directory.Metadata{Founding: 1, Shards: []directory.Shard{{Members: raceNodes}}}, ballot: directory.Ballot{Counter: seed % 3}}
+		r.nodes[i] = State{Metadata: directory.Metadata{Bootstrap: 1, Shards: []directory.Shard{{Members: raceNodes}}}, ballot: directory.Ballot{Counter: seed % 3}}
 	}
 	var steps []func() (struct{}, bool)
 	for _, name := range []string{"x", "y", "z"} {

@@ -41,14 +41,14 @@ var (
 	ErrOld      = errors.New("the nodes that answer run a version whose members cannot change: upgrade all nodes")
 	ErrNoAnswer = errors.New("no node answers")
 
-	errUnfounded = errors.New("the cluster is new and does not serve yet: start all of its nodes, each with the list of nodes, not with join alone")
-	errDoubtful  = errors.New("the node that answers may have the data directory of another founding of the cluster: ask another one")
-	errKey       = errors.New("a node accepts the client key, but not the replica key: use the key file of the nodes")
-	errNeedsUDP  = errors.New("a node that runs an older version takes this command only by UDP: upgrade it, or run the command where UDP reaches it")
-	errOtherKey  = errors.New("a node answers under another key: use the key file of the nodes")
-	errOff       = errors.New("a node whose encryption is off needs the replica key: use the key file of the nodes")
-	errDenied    = errors.New("denied: only an admin may plan or change the members of shards: use the key file of the nodes, or the credential of an admin")
-	errUnstored  = errors.New("no node has stored the change: look at their disks and logs")
+	errNotBootstrapped = errors.New("the cluster is new and does not serve yet: start all of its nodes, each with the list of nodes, not with join alone")
+	errDoubtful        = errors.New("the node that answers may have the data directory of another founding of the cluster: ask another one")
+	errKey             = errors.New("a node accepts the client key, but not the replica key: use the key file of the nodes")
+	errNeedsUDP        = errors.New("a node that runs an older version takes this command only by UDP: upgrade it, or run the command where UDP reaches it")
+	errOtherKey        = errors.New("a node answers under another key: use the key file of the nodes")
+	errOff             = errors.New("a node whose encryption is off needs the replica key: use the key file of the nodes")
+	errDenied          = errors.New("denied: only an admin may plan or change the members of shards: use the key file of the nodes, or the credential of an admin")
+	errUnstored        = errors.New("no node has stored the change: look at their disks and logs")
 )
 
 // Cluster says how to reach a cluster.
@@ -280,7 +280,7 @@ func (v *visit) over(conn transport.Conn) bool {
 // ask sends the questions that are due. What is lost is asked again, and other addresses may have a
 // route, so it ignores errors.
 func (v *visit) ask() {
-	kind, now := wire.KindFounding, time.Now()
+	kind, now := wire.KindBootstrap, time.Now()
 	if v.base.Login() != nil {
 		kind = wire.KindMetadata
 	}
@@ -308,7 +308,7 @@ func (v *visit) receive(a baseport.Answer) {
 			case f.Kind == wire.KindChallenge && t.challenge == nil && t.addr == a.From:
 				t.challenge, t.askAt, v.why = &f.Header, time.Time{}, cmp.Or(v.why, errKey)
 			case f.Op != t.nonce:
-			case f.Kind == wire.KindFoundingReply:
+			case f.Kind == wire.KindBootstrapReply:
 				v.answered(t, &f, uint64(f.Chosen))
 			case f.Kind != wire.KindMetadataReply:
 			case len(f.Body) > 0:
@@ -322,7 +322,7 @@ func (v *visit) receive(a baseport.Answer) {
 	}
 }
 
-func (v *visit) answered(t *target, reply *wire.Frame, founding uint64) {
+func (v *visit) answered(t *target, reply *wire.Frame, bootstrap uint64) {
 	// A node that joins takes this mode. The Challenge may have been recorded, or forged with the
 	// client key.
 	mode := login.ModeOf(&reply.Header)
@@ -330,9 +330,9 @@ func (v *visit) answered(t *target, reply *wire.Frame, founding uint64) {
 	switch {
 	case got.Proof != 0: // the proof was too old, or for the other transport
 		t.challenge = nil
-	case founding == 0:
-		v.why = errUnfounded
-	case got.Doubtful && known.Founding == 0, known.Founding != 0 && founding != known.Founding:
+	case bootstrap == 0:
+		v.why = errNotBootstrapped
+	case got.Doubtful && known.Bootstrap == 0, known.Bootstrap != 0 && bootstrap != known.Bootstrap:
 		v.why = errDoubtful
 	case got.Name == "":
 		if t.done = true; v.oldAt.IsZero() {
@@ -341,8 +341,8 @@ func (v *visit) answered(t *target, reply *wire.Frame, founding uint64) {
 		if t.name != "" && v.state.Nodes[t.name] == Silent {
 			v.state.Nodes[t.name] = Old
 		}
-	case got.Metadata.Complete() && got.Metadata.Founding == founding:
-		if known.Founding == 0 {
+	case got.Metadata.Complete() && got.Metadata.Bootstrap == bootstrap:
+		if known.Bootstrap == 0 {
 			*known = got.Metadata.Clone()
 		}
 		known.Merge(&got.Metadata)

@@ -61,7 +61,7 @@ func (d *Metadata) Take(c Claim, holder Holder) (v Verdict, news bool) {
 			return PortsInUse, false
 		}
 		next.Disks, next.Starts = entry.nextDisks(), 0
-	case entry.Disks == 0 && (c.Held || d.Founder(next.Disk)):
+	case entry.Disks == 0 && (c.Held || d.BootstrapNode(next.Disk)):
 		next.Disks = 1
 	default:
 		if v := c.against(entry, holder); v != NameHeld {

@@ -15,11 +15,11 @@ func at(disk uint64, host byte) Node {
 	return Node{Name: "a", Disk: disk, Host: ip.String(), IP: ip, Port: 7000}
 }
 
-// founded returns a directory in which the data directory 5 is node a, on host 1.
-func founded() Metadata {
+// bootstrapped returns a directory in which the data directory 5 is node a, on host 1.
+func bootstrapped() Metadata {
 	nodes := []topology.Node{at(0, 1).Node(), {Name: "b", Host: "192.0.2.9", Port: 7000}}
 	d := New(&topology.Topology{Cluster: 1, Map: topology.NewMap(2), Nodes: nodes, Groups: topology.Place(nodes, 2, 1)})
-	d.Founding = 7
+	d.Bootstrap = 7
 	d.Take(Claim{Self: at(5, 1), Held: true}, HolderUnknown)
 	return d
 }
@@ -49,7 +49,7 @@ func wrongVerdict() string {
 		"a new disk with a removed name": {Claim{at(3, 2), false, true, false}, HolderUnknown, true, NameHeld},
 		"ports that overlap":             {Claim{near, false, true, false}, HolderUnknown, false, PortsInUse},
 	} {
-		d := founded()
+		d := bootstrapped()
 		if c.removed {
 			d.AddNode(d.Nodes[0].Removal())
 		}
@@ -71,7 +71,7 @@ func TestANameBelongsToOneDataDirectory(t *testing.T) {
 }
 
 func TestOneOfTwoProcessesKeepsTheName(t *testing.T) {
-	one, two := founded(), founded()
+	one, two := bootstrapped(), bootstrapped()
 	one.Take(Claim{Self: at(3, 2), Starting: true}, HolderSilent)
 	two.Take(Claim{Self: at(4, 3), Starting: true}, HolderSilent)
 	one.Merge(&two)
@@ -84,7 +84,7 @@ func TestOneOfTwoProcessesKeepsTheName(t *testing.T) {
 }
 
 func TestTheTopologyStaysValidWhenAnAddressIsUsedAgain(t *testing.T) {
-	d, c := founded(), at(3, 1)
+	d, c := bootstrapped(), at(3, 1)
 	c.Name = "c"
 	d.Take(Claim{Self: c, Starting: true}, HolderUnknown)
 	if top := d.Topology(); top.Validate() != nil || !d.Nodes[0].Displaced {
@@ -97,10 +97,10 @@ func TestTheTopologyStaysValidWhenAnAddressIsUsedAgain(t *testing.T) {
 
 // Whatever decodes can be merged, and merging it again changes nothing.
 func FuzzNews(f *testing.F) {
-	f.Add(wire.AppendValue(nil, &News{Disk: 5, Name: "a", Metadata: founded()}))
+	f.Add(wire.AppendValue(nil, &News{Disk: 5, Name: "a", Metadata: bootstrapped()}))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		d, got := founded(), ReadNews(body)
-		got.Metadata.Founding, got.Metadata.Layout = d.Founding, d.Layout
+		d, got := bootstrapped(), ReadNews(body)
+		got.Metadata.Bootstrap, got.Metadata.Layout = d.Bootstrap, d.Layout
 		d.Merge(&got.Metadata)
 		d.Topology()
 		file, err := Decode((&File{Metadata: d}).Encode())

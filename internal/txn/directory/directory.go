@@ -23,34 +23,34 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// Metadata is the set of facts about one founding of a cluster. The lists inside of a fact never
+// Metadata is the set of facts about one bootstrap of a cluster. The lists inside of a fact never
 // change, so copies share them.
 type Metadata struct {
-	// Founding is the founding number, or 0 if it is not known.
-	Founding uint64
-	// Layout is the digest of the layout with which the cluster was founded. It stays when members
-	// change.
+	// Bootstrap is the bootstrap number, or 0 if it is not known.
+	Bootstrap uint64
+	// Layout is the digest of the layout with which the cluster was bootstrapped. It stays when
+	// members change.
 	Layout uint64
-	// Founders are the IDs of the data directories with which the cluster was founded, in ascending
-	// order. Any other data directory replaces a lost one, or has joined.
-	Founders []uint64
+	// Bootstrap nodes are the IDs of the data directories with which the cluster was bootstrapped,
+	// in ascending order. Any other data directory replaces a lost one, or has joined.
+	BootstrapNodes []uint64
 	// Shards are in ascending order of ID. A directory that is [Metadata.Complete] has all.
 	Shards []Shard
-	// Cluster and Map are those of the founding. Earlier versions lack them, and all that follows.
+	// Cluster and Map are those of the bootstrap. Earlier versions lack them, and all that follows.
 	Cluster uint64
 	Map     topology.Map
 	// Nodes are in ascending order of name. Removed ones stay.
 	Nodes []Node
 	Plan  Plan
-	// Slots has the shards whose slots have changed, and Added those that came after the founding.
+	// Slots has the shards whose slots have changed, and Added those that came after the bootstrap.
 	Slots slots.Entries
 	Added []Addition
 	// SlotsPlanned: a plan has named slots, so they may have moved even if no fact says so.
 	SlotsPlanned bool
 }
 
-// New returns the directory of a cluster that is founded with a topology. It has no founding number
-// yet, and no name is taken.
+// New returns the directory of a cluster that is bootstrapped with a topology. It has no bootstrap
+// number yet, and no name is taken.
 func New(top *topology.Topology) Metadata {
 	d := Metadata{Layout: top.Digest(), Cluster: top.Cluster, Map: top.Map}
 	for g, shard := range top.Groups {
@@ -78,7 +78,7 @@ func (d *Metadata) Complete() bool {
 // Clone returns a copy that does not change with d.
 func (d *Metadata) Clone() Metadata {
 	c := *d
-	c.Founders, c.Shards, c.Nodes = slices.Clone(d.Founders), slices.Clone(d.Shards), slices.Clone(d.Nodes)
+	c.BootstrapNodes, c.Shards, c.Nodes = slices.Clone(d.BootstrapNodes), slices.Clone(d.Shards), slices.Clone(d.Nodes)
 	return c
 }
 
@@ -108,30 +108,30 @@ func (d *Metadata) Topology() topology.Topology {
 	return top
 }
 
-// Founder reports whether the cluster was founded with a data directory.
-func (d *Metadata) Founder(disk uint64) bool {
-	_, found := slices.BinarySearch(d.Founders, disk)
+// BootstrapNode reports whether the cluster was bootstrapped with a data directory.
+func (d *Metadata) BootstrapNode(disk uint64) bool {
+	_, found := slices.BinarySearch(d.BootstrapNodes, disk)
 	return found
 }
 
-// AddFounder adds a founder, and reports whether it is news. 0 is no data directory.
-func (d *Metadata) AddFounder(disk uint64) bool {
-	i, found := slices.BinarySearch(d.Founders, disk)
+// AddBootstrapNode adds a bootstrap node, and reports whether it is news. 0 is no data directory.
+func (d *Metadata) AddBootstrapNode(disk uint64) bool {
+	i, found := slices.BinarySearch(d.BootstrapNodes, disk)
 	if found || disk == 0 {
 		return false
 	}
-	d.Founders = slices.Insert(d.Founders, i, disk)
+	d.BootstrapNodes = slices.Insert(d.BootstrapNodes, i, disk)
 	return true
 }
 
 // Merge adds the facts of another directory, and reports whether any is news. It ignores the
-// directory of another founding, and all but the founders of another layout.
+// directory of another bootstrap, and all but the bootstrap nodes of another layout.
 func (d *Metadata) Merge(other *Metadata) (news bool) {
-	if other.Founding != d.Founding || d.Founding == 0 {
+	if other.Bootstrap != d.Bootstrap || d.Bootstrap == 0 {
 		return false
 	}
-	for _, disk := range other.Founders {
-		news = d.AddFounder(disk) || news
+	for _, disk := range other.BootstrapNodes {
+		news = d.AddBootstrapNode(disk) || news
 	}
 	if other.Layout != d.Layout {
 		return news
@@ -156,10 +156,10 @@ func (d *Metadata) Merge(other *Metadata) (news bool) {
 // Supersedes reports whether an empty data directory takes d in place of the directory that it has
 // made from its configuration: d has another layout, in which a shard has served.
 //
-// A founder keeps its own. A shard of one replica serves at once, so the file of a single node
-// could otherwise prevail over all others.
+// A bootstrap node keeps its own. A shard of one replica serves at once, so the file of a single
+// node could otherwise prevail over all others.
 func (d *Metadata) Supersedes(configured *Metadata, disk uint64) bool {
-	return d.Founding == configured.Founding && d.Layout != configured.Layout && d.Complete() && d.Served() && !d.Founder(disk)
+	return d.Bootstrap == configured.Bootstrap && d.Layout != configured.Layout && d.Complete() && d.Served() && !d.BootstrapNode(disk)
 }
 
 // Digest is the same for directories with the same facts. It is never 0. Until a plan names slots,
@@ -167,7 +167,7 @@ func (d *Metadata) Supersedes(configured *Metadata, disk uint64) bool {
 func (d *Metadata) Digest() uint64 {
 	if p := &d.Plan; !d.SlotsPlanned && !d.Resharded() && len(p.Slots) == 0 {
 		return max(1, xxhash.Sum64(fmt.Appendf(nil, "{%v %v %v %v %v %v %v {%v %v %v %v}}",
-			d.Founding, d.Layout, d.Founders, d.Shards, d.Cluster, d.Map, d.Nodes, p.Counter, p.ID, p.Members, p.Drained)))
+			d.Bootstrap, d.Layout, d.BootstrapNodes, d.Shards, d.Cluster, d.Map, d.Nodes, p.Counter, p.ID, p.Members, p.Drained)))
 	}
 	return max(1, xxhash.Sum64(fmt.Appendf(nil, "%v", *d))) // an encoding would tell nil from empty
 }
@@ -175,7 +175,7 @@ func (d *Metadata) Digest() uint64 {
 // Earlier returns the facts that a version without facts about nodes knows.
 func (d *Metadata) Earlier() Metadata {
 	served := slices.DeleteFunc(slices.Clone(d.Shards), func(s Shard) bool { return !s.Served })
-	return Metadata{Founding: d.Founding, Layout: d.Layout, Founders: d.Founders, Shards: served}
+	return Metadata{Bootstrap: d.Bootstrap, Layout: d.Layout, BootstrapNodes: d.BootstrapNodes, Shards: served}
 }
 
 // EarlierDigest is the digest that a version without facts about nodes computes.
@@ -186,10 +186,10 @@ func (d *Metadata) EarlierDigest() uint64 {
 		Served bool
 	}
 	earlier := struct {
-		Founding, Layout uint64
-		Founders         []uint64
-		Shards           []entry
-	}{d.Founding, d.Layout, append([]uint64{}, d.Founders...), []entry{}}
+		Bootstrap, Layout uint64
+		BootstrapNodes    []uint64
+		Shards            []entry
+	}{d.Bootstrap, d.Layout, append([]uint64{}, d.BootstrapNodes...), []entry{}}
 	for _, s := range d.Earlier().Shards {
 		earlier.Shards = append(earlier.Shards, entry{s.ID, s.Epoch, true})
 	}

@@ -61,7 +61,7 @@ func (n Node) Removal() Node {
 }
 
 // nextDisks returns the count of whatever follows the fact. 1 is for the data directory of the
-// founding, which may not have written its fact yet.
+// bootstrap, which may not have written its fact yet.
 func (n Node) nextDisks() uint32 { return max(n.Disks, 1) + 1 }
 
 // compare orders the versions. The content decides between equal ones, so that all nodes agree.
@@ -113,13 +113,13 @@ type Shard struct {
 	// Served: the shard has served in the epoch.
 	Served bool
 	// Members are the names of the nodes in this epoch, by replica number. Earlier versions lack
-	// them. A fact without them counts only while the shard has the members of its founding.
+	// them. A fact without them counts only while the shard has the members of its bootstrap.
 	Members []string
 }
 
-// founding reports whether the members are those of the founding: the lower half of an epoch counts
-// their changes.
-func (s Shard) founding() bool { return uint16(s.Epoch) == 0 }
+// bootstrap reports whether the members are those of the bootstrap: the lower half of an epoch
+// counts their changes.
+func (s Shard) bootstrap() bool { return uint16(s.Epoch) == 0 }
 
 // Shard returns the fact about a shard. It is zero if nothing is known.
 func (d *Metadata) Shard(id wire.ShardID) Shard {
@@ -153,11 +153,11 @@ func (d *Metadata) Served() bool {
 // directories that its members have now, as far as they are known.
 //
 // The news that a shard has served may never have left its nodes. So a shard also counts as served
-// unless a member still has the data directory with which the cluster was founded, or the shard was
-// added. That member would remember it. Of several members whose directories are replaced, the last
-// one finds none.
+// unless a member still has the data directory with which the cluster was bootstrapped, or the
+// shard was added. That member would remember it. Of several members whose directories are
+// replaced, the last one finds none.
 func (d *Metadata) MayHaveServed(id wire.ShardID, disks []uint64) bool {
-	first := d.Founder
+	first := d.BootstrapNode
 	if i := slices.IndexFunc(d.Added, func(a Addition) bool { return a.ID == id }); i >= 0 {
 		first = func(disk uint64) bool { return disk != 0 && slices.Contains(d.Added[i].Disks, disk) }
 	}
@@ -167,7 +167,7 @@ func (d *Metadata) MayHaveServed(id wire.ShardID, disks []uint64) bool {
 // AddShard adds a fact, and reports whether it is news.
 func (d *Metadata) AddShard(s Shard) bool {
 	i, found := d.findShard(s.ID)
-	if len(s.Members) == 0 && (!s.founding() || found && !d.Shards[i].founding()) {
+	if len(s.Members) == 0 && (!s.bootstrap() || found && !d.Shards[i].bootstrap()) {
 		return false
 	}
 	if !found {
@@ -175,7 +175,7 @@ func (d *Metadata) AddShard(s Shard) bool {
 		return true
 	}
 	known := &d.Shards[i]
-	completed := len(known.Members) == 0 && len(s.Members) > 0 && s.founding()
+	completed := len(known.Members) == 0 && len(s.Members) > 0 && s.bootstrap()
 	if completed {
 		known.Members = s.Members
 	}

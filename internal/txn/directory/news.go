@@ -2,20 +2,20 @@ package directory
 
 import "github.com/anodekv/anode/paxos/wire"
 
-// News is the body of a question for the founding number, and of its answer. The first versions
+// News is the body of a question for the bootstrap number, and of its answer. The first versions
 // send none, and ignore it. Later ones know the fields up to Unnumbered.
 //
-// The frames are sealed with the replica key of the key file. Facts count only in the founding that
-// they name, and old ones change nothing, so a recorded frame does no harm.
+// The frames are sealed with the replica key of the key file. Facts count only in the bootstrap
+// that they name, and old ones change nothing, so a recorded frame does no harm.
 type News struct {
 	// Disk is the ID of the sender's data directory.
 	Disk uint64
 	// EarlierDigest is [Metadata.EarlierDigest] of the sender.
 	EarlierDigest uint64
 	// Metadata is whole if the receiver is known to have another digest. Otherwise it has the
-	// founding number, the layout, and the fact about the sender.
+	// bootstrap number, the layout, and the fact about the sender.
 	Metadata Metadata
-	// Unnumbered: the sender has found a promise without a founding number, so the cluster is not
+	// Unnumbered: the sender has found a promise without a bootstrap number, so the cluster is not
 	// new.
 	Unnumbered bool
 	// Name is the name of the sender. A command has none.
@@ -26,7 +26,7 @@ type News struct {
 	Proof wire.Op
 	// To is the name of the node that the sender expects at this address, if any.
 	To string
-	// Doubtful: most nodes have another founding number than the sender, or it cannot tell yet.
+	// Doubtful: most nodes have another bootstrap number than the sender, or it cannot tell yet.
 	Doubtful bool
 	// Ballot is that of a command's plan. In the answer it is the highest one that the node knows.
 	Ballot Ballot

@@ -72,10 +72,10 @@ func (d *Metadata) WantedSlots(id wire.ShardID) slots.Set {
 	return d.Plan.Slots[id]
 }
 
-// Resharded reports whether the founding map no longer describes the cluster.
+// Resharded reports whether the bootstrap map no longer describes the cluster.
 func (d *Metadata) Resharded() bool { return len(d.Slots) > 0 || len(d.Added) > 0 }
 
-// Unused reports whether a shard came after the founding, and has never had slots.
+// Unused reports whether a shard came after the bootstrap, and has never had slots.
 func (d *Metadata) Unused(id wire.ShardID) bool {
 	return uint32(id) >= d.Map.Shards && d.SlotsOf(id).Version == 0
 }

@@ -13,19 +13,19 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// foundedOn returns the directory of a cluster whose nodes are named a, b, c and so on, with the
-// disks 1, 2, 3.
-func foundedOn(nodes, shards, replicas int) *Metadata {
+// bootstrappedOn returns the directory of a cluster whose nodes are named a, b, c and so on, with
+// the disks 1, 2, 3.
+func bootstrappedOn(nodes, shards, replicas int) *Metadata {
 	top := topology.Topology{Cluster: 1, Map: topology.NewMap(uint32(shards))}
 	for i := range nodes {
 		top.Nodes = append(top.Nodes, topology.Node{Name: string(rune('a' + i))})
 	}
 	top.Groups = topology.Place(top.Nodes, shards, replicas)
 	d := New(&top)
-	d.Founding = 1
+	d.Bootstrap = 1
 	for i := range d.Nodes {
 		d.Nodes[i].Disk = uint64(i + 1)
-		d.AddFounder(uint64(i + 1))
+		d.AddBootstrapNode(uint64(i + 1))
 	}
 	return &d
 }
@@ -62,7 +62,7 @@ func (d *Metadata) carryOut(below wire.ShardID) (moved int) {
 func TestPlansOfSlotsAreEvenAndStable(t *testing.T) {
 	for seed := range uint64(20) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		d := foundedOn(5, 1+r.IntN(6), 3)
+		d := bootstrappedOn(5, 1+r.IntN(6), 3)
 		for range 8 {
 			w, live, had := Wish{Shards: 1 + r.IntN(9), Even: true}, len(slices.Collect(d.Live())), len(d.Shards)
 			d.wish(w)
@@ -95,7 +95,7 @@ func TestPlansOfSlotsAreEvenAndStable(t *testing.T) {
 }
 
 func TestPlansMoveFewestSlots(t *testing.T) {
-	d := foundedOn(3, 4, 3)
+	d := bootstrappedOn(3, 4, 3)
 	if d.wish(Wish{Shards: 4}); d.SlotsPlanned {
 		t.Fatal("a plan that moves nothing names slots")
 	}
@@ -108,7 +108,7 @@ func TestPlansMoveFewestSlots(t *testing.T) {
 }
 
 func TestNewShardsAreSpread(t *testing.T) {
-	d := foundedOn(6, 1, 3)
+	d := bootstrappedOn(6, 1, 3)
 	for i := range d.Nodes {
 		d.Nodes[i].Zone = fmt.Sprint(i % 3)
 	}
@@ -126,7 +126,7 @@ func TestNewShardsAreSpread(t *testing.T) {
 	if len(first) != 6 || !SameMembers(d.Wanted(0), d.Shards[0].Members) {
 		t.Errorf("the members are %v", d.Plan.Members)
 	}
-	d = foundedOn(3, 1, 1)
+	d = bootstrappedOn(3, 1, 1)
 	if d.wish(Wish{Shards: 2, Down: []string{"b"}}); fmt.Sprint(d.Plan.Members) != "[[] [c]]" {
 		t.Errorf("the single replicas are on %v", d.Plan.Members)
 	}
@@ -134,7 +134,7 @@ func TestNewShardsAreSpread(t *testing.T) {
 
 func TestPlansDoNotUndoEachOther(t *testing.T) {
 	for _, n := range []int{2, 7} {
-		d := foundedOn(5, 4, 3)
+		d := bootstrappedOn(5, 4, 3)
 		d.wish(Wish{Shards: n, Even: true})
 		wanted := d.Plan.Slots
 		for _, w := range []Wish{{Drained: []string{"c"}}, {Drained: []string{"c"}, Shards: n, Even: true}} {
@@ -151,7 +151,7 @@ func TestPlansDoNotUndoEachOther(t *testing.T) {
 // addedShardIsWrong returns the first case in which an added shard would form although it may have
 // served, or would not although it is new.
 func addedShardIsWrong() string {
-	d := foundedOn(3, 1, 3)
+	d := bootstrappedOn(3, 1, 3)
 	d.Nodes[0].Disk, d.Nodes[1].Disk = 7, 0
 	d.wish(Wish{Shards: 2})
 	d.carryOut(0)
@@ -170,7 +170,7 @@ func TestAddedShardFormsOnItsFirstDisks(t *testing.T) {
 }
 
 func TestDutiesFollowShards(t *testing.T) {
-	d, h := foundedOn(3, 1, 3), Host{Name: "a"}
+	d, h := bootstrappedOn(3, 1, 3), Host{Name: "a"}
 	check := func(want []Duty, held ...Held) {
 		t.Helper()
 		h.Leader(1, d, 1)
@@ -189,7 +189,7 @@ func TestDutiesFollowShards(t *testing.T) {
 }
 
 func TestNodesAgreeOnAdditions(t *testing.T) {
-	d, rival, late := foundedOn(3, 1, 3), foundedOn(3, 1, 3), foundedOn(3, 1, 3)
+	d, rival, late := bootstrappedOn(3, 1, 3), bootstrappedOn(3, 1, 3), bootstrappedOn(3, 1, 3)
 	d.wish(Wish{Shards: 2})
 	d.carryOut(2)
 	rival.AddAddition(Addition{ID: 1, Members: []string{"c"}, Disks: []uint64{3}})

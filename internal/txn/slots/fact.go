@@ -43,12 +43,12 @@ func (all Entries) search(g wire.ShardID) (int, bool) {
 	return slices.BinarySearchFunc(all, g, func(f Entry, g wire.ShardID) int { return cmp.Compare(f.Shard, g) })
 }
 
-// Of returns the fact about a shard of a cluster that was founded with a map.
-func (all Entries) Of(founding topology.Map, g wire.ShardID) Entry {
+// Of returns the fact about a shard of a cluster that was bootstrapped with a map.
+func (all Entries) Of(bootstrap topology.Map, g wire.ShardID) Entry {
 	if i, found := all.search(g); found {
 		return all[i]
 	}
-	return Entry{Shard: g, Slots: AtFounding(founding, g)}
+	return Entry{Shard: g, Slots: AtBootstrap(bootstrap, g)}
 }
 
 // Removed reports whether a shard is removed.

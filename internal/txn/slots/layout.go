@@ -22,17 +22,17 @@ const nobody = math.MaxUint16
 // Layout is what somebody knows about the owners of all slots. It never changes, and any goroutine
 // may use it. It can be outdated, so each request names [Layout.Version] of its shard.
 type Layout struct {
-	founding topology.Map
-	entries  []Entry  // by shard
-	owners   []uint16 // by slot; nil while the founding map holds
-	owned    Set      // the slots with exactly one owner
+	bootstrap topology.Map
+	entries   []Entry  // by shard
+	owners    []uint16 // by slot; nil while the bootstrap map holds
+	owned     Set      // the slots with exactly one owner
 }
 
 // NewLayout returns the layout of a cluster that has had so many shards, removed ones included.
-func NewLayout(founding topology.Map, shards int, known Entries) *Layout {
-	l := &Layout{founding: founding, owned: All()}
-	for g := range wire.ShardID(max(shards, int(founding.Shards))) {
-		l.entries = append(l.entries, known.Of(founding, g))
+func NewLayout(bootstrap topology.Map, shards int, known Entries) *Layout {
+	l := &Layout{bootstrap: bootstrap, owned: All()}
+	for g := range wire.ShardID(max(shards, int(bootstrap.Shards))) {
+		l.entries = append(l.entries, known.Of(bootstrap, g))
 	}
 	if len(known) == 0 {
 		return l
@@ -53,8 +53,8 @@ func NewLayout(founding topology.Map, shards int, known Entries) *Layout {
 	return l
 }
 
-// Founding returns the map with which the cluster was founded.
-func (l *Layout) Founding() topology.Map { return l.founding }
+// Bootstrap returns the map with which the cluster was bootstrapped.
+func (l *Layout) Bootstrap() topology.Map { return l.bootstrap }
 
 // Shards returns a number above that of every shard.
 func (l *Layout) Shards() int { return len(l.entries) }
@@ -78,7 +78,7 @@ func (l *Layout) Version(g wire.ShardID) wire.Op {
 // Of returns the owner of a key. It returns false if that is not known, because the key moves.
 func (l *Layout) Of(key []byte) (wire.ShardID, bool) {
 	if l.owners == nil {
-		return wire.ShardID(l.founding.Of(key)), true
+		return wire.ShardID(l.bootstrap.Of(key)), true
 	}
 	if g := l.owners[topology.SlotOf(key)]; g != nobody {
 		return wire.ShardID(g), true

@@ -42,8 +42,8 @@ func OfPrefix(prefix []byte) Set {
 	return All()
 }
 
-// AtFounding returns the slots that a shard gets at the founding. A later shard gets none.
-func AtFounding(m topology.Map, g wire.ShardID) Set {
+// AtBootstrap returns the slots that a shard gets at the bootstrap. A later shard gets none.
+func AtBootstrap(m topology.Map, g wire.ShardID) Set {
 	if uint32(g) >= m.Shards {
 		return nil
 	}

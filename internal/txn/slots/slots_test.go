@@ -33,11 +33,11 @@ func TestSetsAgreeWithBits(t *testing.T) {
 	}
 }
 
-func TestTheFoundingSlotsAreThoseOfTheMap(t *testing.T) {
+func TestTheBootstrapSlotsAreThoseOfTheMap(t *testing.T) {
 	for _, shards := range []uint32{1, 3, 7, 1000, topology.Slots} {
 		m := topology.NewMap(shards)
 		for i := range 50_000 {
-			if key := fmt.Append(nil, i); !AtFounding(m, wire.ShardID(m.Of(key))).HasKey(key) {
+			if key := fmt.Append(nil, i); !AtBootstrap(m, wire.ShardID(m.Of(key))).HasKey(key) {
 				t.Fatalf("%d shards: key %s", shards, key)
 			}
 		}

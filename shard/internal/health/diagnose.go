@@ -58,7 +58,7 @@ func withRefusals(all []admin.Problem, replicas []Replica) []admin.Problem {
 		len(refused), len(replicas), refused[0].Group, refused[0].Offload.Err)})
 }
 
-// withoutSymptoms removes the problems that only follow from another founding. Its frames look as
+// withoutSymptoms removes the problems that only follow from another bootstrap. Its frames look as
 // if they had another key, and its replicas as if they were silent.
 func withoutSymptoms(now time.Time, all []admin.Problem, other *Peer) []admin.Problem {
 	lately := other.WasForeign && !other.Rejected.Lasts(now)

@@ -53,7 +53,7 @@ func TestProblemsOfANode(t *testing.T) {
 		"the base port rejects frames":  {[]func(*Node){rejected(time.Second)}, []string{"wrong_key warning b"}},
 		"it did so long ago":            {[]func(*Node){rejected(RejectionTime)}, nil},
 		"a replica rejects them, too":   {[]func(*Node){silent, wrongKey, rejected(0)}, []string{"wrong_key warning b"}},
-		"the node is not ready":         {[]func(*Node){reported(admin.CauseFounding, admin.Passing), rejected(0)}, []string{"wrong_key failure b", "founding passing "}},
+		"the node is not ready":         {[]func(*Node){reported(admin.CauseBootstrap, admin.Passing), rejected(0)}, []string{"wrong_key failure b", "founding passing "}},
 		"another founding seems silent": {[]func(*Node){silent, foreign}, nil},
 		"it seems to have another key":  {[]func(*Node){silent, wrongKey, foreign}, nil},
 		"it does have another key":      {[]func(*Node){silent, wrongKey, foreign, rejected(0)}, []string{"wrong_key warning b"}},

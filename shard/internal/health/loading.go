@@ -27,8 +27,8 @@ func (s *diagnosis) notStarted() []admin.Problem {
 	failed := func(p admin.Problem) bool {
 		return p.Cause == admin.CauseStuck && p.Shard != nil && *p.Shard == s.Group
 	}
-	unfounded := func(p admin.Problem) bool {
-		return p.Severity != admin.Warning && (p.Cause == admin.CauseFounding || p.Cause == admin.CauseUnresolved)
+	notBootstrapped := func(p admin.Problem) bool {
+		return p.Severity != admin.Warning && (p.Cause == admin.CauseBootstrap || p.Cause == admin.CauseUnresolved)
 	}
 	var p admin.Problem
 	switch {
@@ -36,7 +36,7 @@ func (s *diagnosis) notStarted() []admin.Problem {
 		p = s.problem(admin.CauseRecovering, admin.Failure, "the replica of this node takes no part, because its start has failed")
 	case s.Load.Begun:
 		p = s.problem(admin.CauseRecovering, admin.Passing, "recovering: the replica loads its data from the disk: %v", s.Load)
-	case slices.ContainsFunc(s.node.Reported, unfounded):
+	case slices.ContainsFunc(s.node.Reported, notBootstrapped):
 		return nil // the node reports what it waits for
 	default:
 		p = s.problem(admin.CauseRecovering, admin.Passing, "recovering: the replica is about to start")

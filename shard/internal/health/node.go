@@ -49,8 +49,8 @@ type Peer struct {
 	// Heard is when it last sent a valid frame; at first, when this node started.
 	Heard    time.Time
 	Rejected Rejected
-	// Foreign: it belongs to another founding of the cluster. WasForeign: it did so lately, so that
-	// the rejection of its frames by the replicas can still be a problem.
+	// Foreign: it belongs to another bootstrap of the cluster. WasForeign: it did so lately, so
+	// that the rejection of its frames by the replicas can still be a problem.
 	Foreign, WasForeign bool
 }
 
@@ -62,7 +62,7 @@ type Stranger struct {
 }
 
 // Rejected is a series of frames from another node that the discovery endpoint has rejected for one
-// reason. While a cluster is founded, nodes speak only to these endpoints.
+// reason. While a cluster is bootstrapped, nodes speak only to these endpoints.
 type Rejected struct {
 	Why         replica.Rejection // 0 if the last frame was accepted
 	Count       uint64

@@ -18,7 +18,7 @@ import (
 
 // In these scenarios shard 1 gives all its slots to the new shard 2, at the time 100.
 var (
-	upperHalf = slots.AtFounding(topology.NewMap(2), 1)
+	upperHalf = slots.AtBootstrap(topology.NewMap(2), 1)
 	released  = slots.Entry{Shard: 1, Version: 7, Changed: 100}
 	taken     = slots.Entry{Shard: 2, Version: 9, Changed: 101, Slots: upperHalf, Sources: []slots.Source{{Shard: 1, Version: 7}}}
 	retired   = slots.Entry{Shard: 1, Version: 8, Changed: 100, Removed: true}

@@ -20,7 +20,7 @@ type Command interface {
 	// number First of the session. Commands about the whole shard return the zero ID.
 	ID() txn.ID
 	// check returns why the command can never be applied at this shard, or nil. The answer depends
-	// only on the command and on the shard's slots at the founding, so that all replicas agree.
+	// only on the command and on the shard's slots at the bootstrap, so that all replicas agree.
 	check(*Decoder) *txn.Refusal
 	// known returns the result without the log, if the applied state determines it already.
 	known(*Reader) (Result, bool)

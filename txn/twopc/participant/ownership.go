@@ -9,7 +9,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// ownership is the state of the shard's slots. Below [feature.Slots] it is that of the founding.
+// ownership is the state of the shard's slots. Below [feature.Slots] it is that of the bootstrap.
 type ownership struct {
 	move.Ownership
 	sum uint64 // its digest, or 0 if that has to be computed

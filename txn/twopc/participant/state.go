@@ -25,7 +25,7 @@ import (
 // Config identifies a shard. All replicas of its shard have the same one, except for HistoryBytes.
 type Config struct {
 	Shard wire.ShardID
-	Map   topology.Map // of the founding
+	Map   topology.Map // of the bootstrap
 	// Generation is the shard's generation when the log begins.
 	Generation wire.Generation
 	// HistoryBytes bounds the changes that this replica keeps for watches. 0 is the default.
@@ -129,7 +129,7 @@ func newReader(d Decoder, generation wire.Generation, historyBytes int64) Reader
 		store: mvcc.New(), locks: occ.NewSet(), sessions: map[txn.ClientID]*session{}, quota: map[quotaKey]int{},
 		sessionOrder: newSessionOrder(),
 		orphans:      btree.NewBTreeGOptions(byID, btree.Options{NoLocks: true}),
-		own:          ownership{Ownership: move.Ownership{Slots: slots.AtFounding(d.keys, d.shard)}},
+		own:          ownership{Ownership: move.Ownership{Slots: slots.AtBootstrap(d.keys, d.shard)}},
 	}
 }
 

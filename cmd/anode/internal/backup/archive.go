@@ -74,7 +74,7 @@ func (a *Archive) refresh() error {
 	for _, node := range nodes {
 		for id := range topology.ID(len(a.replicas)) {
 			for _, dir := range opendir.Glob(shardDir(node, id), "journal-*") {
-				all, ids = append(all, cmp.Or(known[dir], &replica{dir: dir, node: node, founding: a.shardMap(), losses: losses{}})), append(ids, id)
+				all, ids = append(all, cmp.Or(known[dir], &replica{dir: dir, node: node, bootstrap: a.shardMap(), losses: losses{}})), append(ids, id)
 			}
 		}
 	}

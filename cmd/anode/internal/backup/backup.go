@@ -52,7 +52,7 @@ func Begin(node *server.Config, into string) (*Backup, error) {
 		return nil, b.left()
 	}
 	own := l.top.ReplicasOn(node.Name)
-	if len(own) == 0 && l.known.Founding == 0 {
+	if len(own) == 0 && l.known.Bootstrap == 0 {
 		return nil, fmt.Errorf("node %s has no shard in %s: check the data-dir, and whether the node has joined its cluster", node.Name, node.DataDir)
 	}
 	for _, s := range own {
@@ -68,7 +68,7 @@ func Begin(node *server.Config, into string) (*Backup, error) {
 		case err != nil:
 			return nil, err
 		}
-		b.info.Founding = h.Owner.Founding
+		b.info.Bootstrap = h.Owner.Bootstrap
 	}
 	b.aside.ctx, b.aside.stop = context.WithCancel(context.Background())
 	if err := b.prepareDir(); err != nil {

@@ -33,12 +33,12 @@ type info struct {
 	Resharded []shardInfo `json:"resharded,omitempty"`
 }
 
-// origin describes the founding of a cluster.
+// origin describes the bootstrap of a cluster.
 type origin struct {
-	Cluster  uint64 `json:"cluster"`
-	Founding uint64 `json:"founding"`
-	Shards   uint32 `json:"shards"`
-	Map      uint64 `json:"map"`
+	Cluster   uint64 `json:"cluster"`
+	Bootstrap uint64 `json:"founding"`
+	Shards    uint32 `json:"shards"`
+	Map       uint64 `json:"map"`
 }
 
 // shardInfo says how many slots a shard has at an ownership version, and since when.
@@ -50,7 +50,7 @@ type shardInfo struct {
 }
 
 func infoOf(d *directory.Metadata) info {
-	i := info{Version: firstVersion, origin: origin{d.Cluster, d.Founding, d.Map.Shards, d.Map.Version}}
+	i := info{Version: firstVersion, origin: origin{d.Cluster, d.Bootstrap, d.Map.Shards, d.Map.Version}}
 	if d.Resharded() {
 		i.Version = reshardedVersion
 		for _, s := range d.Shards {
@@ -77,7 +77,7 @@ func (i info) with(other info) info {
 // allShards counts the shards that the cluster has ever had.
 func (i info) allShards() int { return max(int(i.Shards), len(i.Resharded)) }
 
-// added reports whether a shard came after the founding.
+// added reports whether a shard came after the bootstrap.
 func (i info) added(id topology.ID) bool { return uint32(id) >= i.Shards }
 
 // vacant reports whether a shard had no slots at the last update. Nobody writes to such a shard, so

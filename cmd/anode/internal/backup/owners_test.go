@@ -248,7 +248,7 @@ func lacksAFormerOwner(t *testing.T) string {
 	return wantOrphans(err, "shard 2 is missing")
 }
 
-// Nodes may have a directory each. Then none has all shards of the founding.
+// Nodes may have a directory each. Then none has all shards of the bootstrap.
 func TestAPartialBackupNoticesANewShard(t *testing.T) {
 	r := newResharding(t)
 	r.announce("d")

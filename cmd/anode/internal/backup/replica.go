@@ -15,7 +15,7 @@ type replica struct {
 	*journal.History
 	index
 	dir, node string // its directory, and that of its node
-	founding  topology.Map
+	bootstrap topology.Map
 	starts    []start // in the order of time
 	// first is the time of the first entry, if the log is there from its beginning.
 	first txn.Timestamp
@@ -109,7 +109,7 @@ func (r *replica) readLast() error {
 	last, resumed := r.last(), r.tail != nil
 	for _, s := range slices.Backward(r.starts) {
 		if r.tail == nil && last.has(s) {
-			r.tail = r.Tail(s.checkpoint, newRunner(last, &s, r.founding))
+			r.tail = r.Tail(s.checkpoint, newRunner(last, &s, r.bootstrap))
 		}
 	}
 	position, err := r.tail(func() bool { return false })

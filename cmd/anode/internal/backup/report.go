@@ -18,7 +18,7 @@ import (
 type Report struct {
 	// Times disregards the shards in Absent and Elsewhere.
 	Times Times
-	// Absent are the shards of the founding that the directory lacks, as if each node has one of
+	// Absent are the shards of the bootstrap that the directory lacks, as if each node has one of
 	// its own. Elsewhere are those for which an empty directory says that this is intended.
 	Absent, Elsewhere []topology.ID
 	// Behind is that of [Archive.Behind]. Stranded are the shards that have moved to nodes without
@@ -80,7 +80,7 @@ func (b *Backup) Report() (*Report, error) {
 			r.Absent = append(r.Absent, id)
 		}
 		g := wire.ShardID(id)
-		excused = excused.Union(slots.AtFounding(a.shardMap(), g)).Union(b.entries.Of(a.shardMap(), g).Slots)
+		excused = excused.Union(slots.AtBootstrap(a.shardMap(), g)).Union(b.entries.Of(a.shardMap(), g).Slots)
 	}
 	r.Times, r.Saved = a.times(true, excused), timeOf(saved)
 	if len(r.Times) > 0 && len(excused) == 0 {

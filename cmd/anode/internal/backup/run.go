@@ -59,8 +59,8 @@ func (r *run) has(s start) bool {
 type runner struct {
 	span
 	*run
-	founding topology.Map
-	held     holding
+	bootstrap topology.Map
+	held      holding
 	// op is that of the present entry, and before is the clock before it.
 	op     wire.Op
 	before txn.Timestamp
@@ -69,8 +69,8 @@ type runner struct {
 }
 
 // newRunner lets a run go on from one of its starts. It forgets what has followed that.
-func newRunner(r *run, s *start, founding topology.Map) *runner {
-	n := &runner{run: r, founding: founding, held: s.holding, op: s.generation.Base()}
+func newRunner(r *run, s *start, bootstrap topology.Map) *runner {
+	n := &runner{run: r, bootstrap: bootstrap, held: s.holding, op: s.generation.Base()}
 	n.span = span{clocks: s.clocks, least: s.clocks.clock, end: s.clock, see: n.command}
 	for client := range r.Votes {
 		r.Votes.remove(client, func(v vote) bool { return v.Time > s.clocks.clock })
@@ -102,7 +102,7 @@ func (n *runner) Empty(e wire.Epoch) {
 	n.span.Empty(e)
 	n.Pieces, n.Votes = clip(n.Pieces, 0, n.Votes.decided()), votes{}
 	n.op, n.empty = e.Base(), e.Generation() > 0
-	n.held = holding{Entry: slots.Entries{}.Of(n.founding, n.held.Shard), Unsure: n.empty}
+	n.held = holding{Entry: slots.Entries{}.Of(n.bootstrap, n.held.Shard), Unsure: n.empty}
 	if !n.empty {
 		n.begins(0)
 	}

@@ -20,7 +20,7 @@ import (
 // of a former one ends after it. So there is no gap if both are followed.
 
 // layout is what a node has stored about its cluster. An earlier version stores no topology, and
-// has that of its configuration. The founding number is 0 then.
+// has that of its configuration. The bootstrap number is 0 then.
 type layout struct {
 	top     topology.Topology
 	known   info
@@ -44,7 +44,7 @@ func readLayout(node *server.Config) (layout, error) {
 		return l, fmt.Errorf("%s: %w: restart the node, which gets it from the others", path, err)
 	case f.Name != "" && f.Name != node.Name:
 		return l, fmt.Errorf("%s is the data directory of node %s, not of %s: name the node with --node", node.DataDir, f.Name, node.Name)
-	case f.Metadata.Complete() && f.Metadata.Founding != 0:
+	case f.Metadata.Complete() && f.Metadata.Bootstrap != 0:
 		own, _ := f.Metadata.Node(node.Name)
 		return layout{f.Metadata.Topology(), infoOf(&f.Metadata), f.Metadata.Slots, own.Removed}, nil
 	}
@@ -58,10 +58,10 @@ func (b *Backup) Topology() topology.Topology {
 	return b.top
 }
 
-// Founding returns the founding number of a node's cluster, or 0 if it has none yet.
-func Founding(node *server.Config) (uint64, error) {
+// Bootstrap returns the bootstrap number of a node's cluster, or 0 if it has none yet.
+func Bootstrap(node *server.Config) (uint64, error) {
 	l, err := readLayout(node)
-	return l.known.Founding, err
+	return l.known.Bootstrap, err
 }
 
 // followLayout begins to back up the shards that have come, and ends with those that have left.
@@ -69,8 +69,8 @@ func (b *Backup) followLayout() (failed error) {
 	switch l, err := readLayout(b.node); {
 	case err != nil:
 		failed = err
-	case l.known.Founding == 0: // a running node writes the file again
-	case b.known.Founding != 0 && l.known.Founding != b.known.Founding:
+	case l.known.Bootstrap == 0: // a running node writes the file again
+	case b.known.Bootstrap != 0 && l.known.Bootstrap != b.known.Bootstrap:
 		return fmt.Errorf("%s: %w, of a cluster that was founded later or earlier", b.node.DataDir, journal.ErrForeign)
 	default:
 		b.layout = l
@@ -86,7 +86,7 @@ func (b *Backup) followLayout() (failed error) {
 			continue
 		}
 		from := server.JournalDir(b.node.DataDir, s.Group)
-		shards = append(shards, &followed{Backup: journal.NewBackup(from, shardDir(b.dir, s.Group), b.info.Founding), id: s.Group})
+		shards = append(shards, &followed{Backup: journal.NewBackup(from, shardDir(b.dir, s.Group), b.info.Bootstrap), id: s.Group})
 	}
 	for _, left := range b.shards {
 		b.finishAside(left)

@@ -32,7 +32,7 @@ type handover struct {
 func newMove(t *testing.T, into string, segmentBytes int) *handover {
 	m := &handover{world: newWorldWith(t, 2, 2, segmentBytes), d: server.Config{Name: "d", DataDir: t.TempDir(), Durability: server.Async}, into: into}
 	m.known = directory.New(&m.node.Topology)
-	m.known.Founding = 77
+	m.known.Bootstrap = 77
 	m.known.AddNode(directory.Node{Name: "d", Host: "127.0.0.2", Port: 7000})
 	m.publish()
 	return m
@@ -68,7 +68,7 @@ func (m *handover) work() txn.Timestamp {
 func (m *handover) handOver() {
 	s := m.shards[1]
 	learner, _, err := journal.Open(journal.Config{Dir: server.JournalDir(m.d.DataDir, 1), Incarnation: 1, SegmentBytes: 16 << 10,
-		Owner: journal.Owner{Cluster: 9, Founding: 77, Shard: 1, Replica: journal.AnyReplica}}, &span{})
+		Owner: journal.Owner{Cluster: 9, Bootstrap: 77, Shard: 1, Replica: journal.AnyReplica}}, &span{})
 	m.must(err)
 	m.t.Cleanup(learner.Abandon)
 	s.Abandon()
@@ -191,7 +191,7 @@ func TestKeepSparesTheLastTimeBeforeAShardHasMoved(t *testing.T) {
 func TestABackupChecksWhoseDirectoryItReads(t *testing.T) {
 	m := newMove(t, t.TempDir(), 16<<10)
 	d := m.begin(&m.d)
-	m.known.Founding++
+	m.known.Bootstrap++
 	m.publish()
 	if err := d.Update(context.Background()); !errors.Is(err, journal.ErrForeign) {
 		t.Errorf("another founding: %v", err)

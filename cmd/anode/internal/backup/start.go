@@ -84,7 +84,7 @@ func (r *replica) startAt(checkpoint uint64) (*start, error) {
 		}
 		return s, nil
 	}
-	head, err := headOf(r.History, r.founding, checkpoint)
+	head, err := headOf(r.History, r.bootstrap, checkpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -103,14 +103,14 @@ func (r *replica) startAt(checkpoint uint64) (*start, error) {
 }
 
 // headOf returns the beginning of the state in a checkpoint.
-func headOf(h *journal.History, founding topology.Map, checkpoint uint64) (*participant.Staging, error) {
+func headOf(h *journal.History, bootstrap topology.Map, checkpoint uint64) (*participant.Staging, error) {
 	for size := headBytes; ; size *= 4 {
 		b := make([]byte, size)
 		n, err := h.Peek(checkpoint, b)
 		if err != nil {
 			return nil, err
 		}
-		state := participant.New(participant.Config{Shard: h.Owner.Shard, Map: founding}).Stage()
+		state := participant.New(participant.Config{Shard: h.Owner.Shard, Map: bootstrap}).Stage()
 		err = state.Add(b[:n])
 		switch {
 		case state.Level() > feature.Newest:

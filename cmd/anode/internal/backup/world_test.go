@@ -102,7 +102,7 @@ func (w *world) addMember(skew txn.Timestamp, segmentBytes int) {
 	i := len(w.shards)
 	m := &member{state: participant.New(participant.Config{Shard: wire.ShardID(i), Map: w.node.Topology.Map}), skew: skew, view: 1}
 	cfg := journal.Config{Dir: server.JournalDir(w.node.DataDir, topology.ID(i)), Incarnation: 1, SegmentBytes: segmentBytes,
-		RingBytes: ringBytes, Owner: journal.Owner{Cluster: 9, Founding: 77, Shard: wire.ShardID(i)}}
+		RingBytes: ringBytes, Owner: journal.Owner{Cluster: 9, Bootstrap: 77, Shard: wire.ShardID(i)}}
 	var err error
 	if m.Journal, _, err = journal.Open(cfg, &span{}); err != nil {
 		w.t.Fatal(err)

@@ -206,7 +206,7 @@ func (f *File) server(found *findings) (server.Config, error) {
 		WatchHistory: int64(f.WatchHistory),
 		MemoryLimit:  int64(f.MemoryLimit), StopWait: f.StopWait, FeatureLevel: wire.Level(f.FeatureLevel), Admin: f.admin(),
 		BPFDir: string(f.BPFDir), NativeXDP: f.NativeXDP, EarlyCommits: f.Commit == admin.CommitTapir,
-		Zone: f.Zone, FoundingWait: foundingWait, Encryption: f.Encryption, Provisional: f.provisional,
+		Zone: f.Zone, BootstrapWait: bootstrapWait, Encryption: f.Encryption, Provisional: f.provisional,
 	}
 	c.Address, c.Join = f.addresses(&m)
 	c.Timing.Heartbeat, c.Timing.Election = wire.Duration(f.Heartbeat), wire.Duration(f.Election)
@@ -252,7 +252,7 @@ func (f *File) topology(m *mistakes, found *findings) topology.Topology {
 	return f.withoutLayout()
 }
 
-// layout returns the topology with which the cluster is founded.
+// layout returns the topology with which the cluster is bootstrapped.
 func (f *File) layout(m *mistakes) topology.Topology {
 	t := f.withoutLayout()
 	t.Map = topology.NewMap(uint32(f.shards()))

@@ -13,8 +13,8 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// foundingWait is four times the pause between the calls of nodes that have joined.
-const foundingWait = 200 * time.Millisecond
+// bootstrapWait is four times the pause between the calls of nodes that have joined.
+const bootstrapWait = 200 * time.Millisecond
 
 // Settings of a node without a file.
 const (

@@ -99,7 +99,7 @@ func TestAClientAsksTheNodesOfTheDataDirectory(t *testing.T) {
 	dir := t.TempDir()
 	stored := directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: []string{"n1"}}},
 		Nodes: []topology.Node{{Name: "n1", Host: "10.0.0.1", Port: 7000}, {Name: "n5", Host: "10.0.0.5", Port: 7000}}})
-	stored.Founding = 1
+	stored.Bootstrap = 1
 	if err := os.WriteFile(filepath.Join(dir, directory.FileName), (&directory.File{Name: "n5", Metadata: stored}).Encode(), 0o600); err != nil {
 		t.Fatal(err)
 	}

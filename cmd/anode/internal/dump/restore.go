@@ -188,7 +188,7 @@ func hasMoved(l *slots.Layout) bool {
 func (r *Restore) slotsOf(id uint32) (slots.Set, error) {
 	l := link.Client(r.DB).Layout()
 	owned, all, owners := l.Entry(wire.ShardID(id)).Slots, uint32(l.Shards()), countOwners(l)
-	resharded := all != l.Founding().Shards || hasMoved(l)
+	resharded := all != l.Bootstrap().Shards || hasMoved(l)
 	switch {
 	case id >= all:
 		return nil, fmt.Errorf("there is no shard %d: the cluster has the shards 0 to %d", id, all-1)

@@ -70,7 +70,7 @@ type Shard struct {
 	Seconds float64  `json:"seconds,omitempty"`
 	Traffic *Traffic `json:"traffic,omitempty"`
 	Change  *Change  `json:"change,omitempty"`
-	// Slots is nil while all shards have the slots of the founding, and are to keep them.
+	// Slots is nil while all shards have the slots of the bootstrap, and are to keep them.
 	Slots *Slots `json:"slots,omitempty"`
 	Move  *Move  `json:"move,omitempty"`
 
@@ -421,7 +421,7 @@ var causes = map[admin.Cause]string{
 	admin.CauseNoLeader: "NO LEADER", admin.CauseElecting: "elects a leader",
 	admin.CauseNoCommit:    "CANNOT COMMIT",
 	admin.CauseForming:     "forms when all of its nodes run",
-	admin.CauseFounding:    "waits for the first start of all nodes",
+	admin.CauseBootstrap:   "waits for the first start of all nodes",
 	admin.CauseRecovering:  "recovers",
 	admin.CauseRollingBack: "waits for other shards after a loss of data",
 	admin.CauseReclaiming:  "asks other shards for its slots after a loss of data",

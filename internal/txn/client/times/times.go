@@ -212,11 +212,11 @@ const (
 	// MaxSuspended is how long operations wait for such news. None may come: a power cut can take
 	// the entry because of which a leader has refused them.
 	MaxSuspended = 200 * millisecond
-	// FoundingAfter is how long a call may be under way before the client asks the nodes whether
-	// the cluster was founded anew. FoundingEvery is the least time that a round of questions
+	// BootstrapAfter is how long a call may be under way before the client asks the nodes whether
+	// the cluster was bootstrapped anew. BootstrapEvery is the least time that a round of questions
 	// takes.
-	FoundingAfter = 250 * millisecond
-	FoundingEvery = second
+	BootstrapAfter = 250 * millisecond
+	BootstrapEvery = second
 )
 
 // Watches.

@@ -59,7 +59,7 @@ func TestRelationsWithinAClient(t *testing.T) {
 		{"a shard gets a request before it counts as down", times.RetryMax * 5 / 4, times.DownAfter},
 		{"a shard counts as down before its transactions are stuck", times.DownAfter, times.StuckAfter},
 		{"a large call shrinks its window before it leaves it", times.WideDelay, times.CallOverdue},
-		{"the directory is asked before the founding number", times.AskAfter, times.FoundingAfter},
+		{"the directory is asked before the founding number", times.AskAfter, times.BootstrapAfter},
 		{"Open has time to find its servers in both families", times.FamilyWait + times.ResolveAgain, times.DefaultOpenTimeout},
 		{"Open has time to repeat a login many times", 10 * transport.LoginRepeat, times.DefaultOpenTimeout},
 		{"a pause after a conflict leaves the key hot", times.MaxBackoff * 3 / 2, times.HotFor},

@@ -109,7 +109,7 @@ type world struct {
 	*rand.Rand
 	without   rule
 	shards    []*shard
-	founding  metadata
+	bootstrap metadata
 	published metadata // all that any node knows
 	network   []message
 	held      [maxShards][lanes]bool
@@ -123,12 +123,12 @@ type world struct {
 
 func newWorld(seed int, without rule) *world {
 	w := &world{Rand: rand.New(rand.NewPCG(uint64(seed), 0)), without: without, counts: map[string]int{}}
-	w.founding.shards = 1 + w.IntN(maxShards)
+	w.bootstrap.shards = 1 + w.IntN(maxShards)
 	for slot := range slotCount {
-		w.founding.entries[slot%w.founding.shards].slots |= 1 << slot
+		w.bootstrap.entries[slot%w.bootstrap.shards].slots |= 1 << slot
 	}
-	w.published = w.founding
-	for range w.founding.shards {
+	w.published = w.bootstrap
+	for range w.bootstrap.shards {
 		w.addShard()
 	}
 	return w
@@ -137,7 +137,7 @@ func newWorld(seed int, without rule) *world {
 func (w *world) addShard() {
 	g := &shard{id: len(w.shards), skew: w.IntN(2000)}
 	w.published.shards = max(w.published.shards, g.id+1)
-	g.entry, g.metadata = w.founding.entries[g.id], w.published
+	g.entry, g.metadata = w.bootstrap.entries[g.id], w.published
 	g.log, w.shards = []state{g.state}, append(w.shards, g)
 }
 
@@ -194,7 +194,7 @@ func (w *world) gain(g *shard, of set) {
 	}
 }
 
-// store records the keys of a slot. A shard of the founding without any keys cannot be told from
+// store records the keys of a slot. A shard of the bootstrap without any keys cannot be told from
 // one that has lost everything, so nothing is promised for it.
 func (w *world) store(g *shard, slot int) {
 	w.truth[slot] = stored{g, g.op, g.keys[slot]}
@@ -219,8 +219,8 @@ func (w *world) lose(g *shard, kept int) {
 		return
 	}
 	if w.IntN(2) == 0 {
-		g.metadata = w.founding
-		g.metadata.shards, g.metadata.planned = max(w.founding.shards, g.id+1), g.id >= w.founding.shards
+		g.metadata = w.bootstrap
+		g.metadata.shards, g.metadata.planned = max(w.bootstrap.shards, g.id+1), g.id >= w.bootstrap.shards
 	}
 	if w.follows(freshMetadata) {
 		g.metadata.planned, g.metadata.shards = w.published.planned, w.published.shards
