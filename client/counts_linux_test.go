@@ -22,7 +22,7 @@ func BenchmarkOneCaller(b *testing.B) {
 		for _, name := range []string{"get", "put", "rmw2"} {
 			b.Run(fmt.Sprint(name, "/", shards), func(b *testing.B) {
 				cfg := anodetest.Start(b, anodetest.Shards(shards), func(cfg *local.Config) {
-					cfg.EarlyCommits = true
+					cfg.FastCommits = true
 					cfg.Durability = server.Async
 				}).Config()
 				socket, err := transport.ListenUDP(netip.MustParseAddrPort("127.0.0.1:0"), transport.Options{})

@@ -14,10 +14,10 @@ import (
 
 // With early replies, commits take one round trip, and each read sees the write before it. When a
 // node has failed, the logs decide.
-func TestEarlyCommits(t *testing.T) {
+func TestFastCommits(t *testing.T) {
 	for _, durability := range []server.Durability{server.Memory, server.Async} {
 		t.Run(durability.String(), func(t *testing.T) {
-			cluster := anodetest.Start(t, func(cfg *local.Config) { cfg.EarlyCommits, cfg.Durability = true, durability })
+			cluster := anodetest.Start(t, func(cfg *local.Config) { cfg.FastCommits, cfg.Durability = true, durability })
 			db := cluster.Open(t)
 			ctx := within(t, time.Minute)
 			for early, i := uint64(0), 0; early < 20; i++ {

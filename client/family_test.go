@@ -44,7 +44,7 @@ func TestClustersOfEitherFamily(t *testing.T) {
 			t.Parallel()
 			silentAt(t, host)
 			silent := silentAt(t, other)
-			c, err := local.Start(within(t, patience), local.Config{Nodes: 3, Shards: 2, Host: host, Offload: offload.Off, EarlyCommits: true})
+			c, err := local.Start(within(t, patience), local.Config{Nodes: 3, Shards: 2, Host: host, Offload: offload.Off, FastCommits: true})
 			must(t, err)
 			t.Cleanup(c.Stop)
 			for _, transport := range []client.Transport{client.TransportAuto, client.TransportUDP, client.TransportTCP} {

@@ -30,7 +30,7 @@ func TestLoadAcrossMoves(t *testing.T) {
 
 func loadAcrossMoves(t *testing.T, nodes, from, to int) {
 	cluster := anodetest.Start(t, anodetest.Nodes(nodes), anodetest.Shards(from), anodetest.MaxShards(3),
-		func(cfg *local.Config) { cfg.EarlyCommits, cfg.Durability = true, server.Async })
+		func(cfg *local.Config) { cfg.FastCommits, cfg.Durability = true, server.Async })
 	db, ctx, tcp := cluster.Open(t), within(t, 2*patience), cluster.Config()
 	tcp.Transport = client.TransportTCP
 	reader, err := client.Open(ctx, tcp)

@@ -37,7 +37,7 @@ func (c *Client) Stats() Stats {
 	return Stats{
 		Operations: s.Operations, InFlight: s.InFlight,
 		Conflicts: s.Conflicts, Retries: c.retries.Load(), UnknownOutcomes: s.UnknownOutcomes,
-		Merged: s.Shared.Commits, ShortReads: s.Coordinator.ShortReads, LongReads: s.Coordinator.LongReads,
+		Merged: s.Shared.Commits, ShortReads: s.Coordinator.FastReads, LongReads: s.Coordinator.SlowReads,
 		HotCommits: s.Coordinator.Last, Pipelined: c.pipelined.Load(), Withdrawn: s.Coordinator.Withdrawn,
 		CachedReads: s.Coordinator.CachedReads,
 	}

@@ -73,7 +73,7 @@ func awaitStatus(ctx context.Context, t *testing.T, cfg client.Config) {
 }
 
 func TestEverythingWorksOverTCP(t *testing.T) {
-	cluster := anodetest.Start(t, anodetest.Shards(4), func(cfg *local.Config) { cfg.EarlyCommits = true })
+	cluster := anodetest.Start(t, anodetest.Shards(4), func(cfg *local.Config) { cfg.FastCommits = true })
 	ctx, cfg := within(t, time.Minute), cluster.Config()
 	nodes := cfg.Servers
 	cfg.Transport, cfg.Servers = client.TransportTCP, nodes[:1]
@@ -149,7 +149,7 @@ func TestExactlyOnceAcrossConnections(t *testing.T) {
 // No answer arrives by UDP when the client is opened, then all do, and then none again. The
 // requests arrive all the time, so they are repeated over TCP after they have taken effect.
 func TestTransportFollowsTheNetwork(t *testing.T) {
-	cluster := anodetest.Start(t, anodetest.Shards(2), func(cfg *local.Config) { cfg.Open, cfg.EarlyCommits = true, true })
+	cluster := anodetest.Start(t, anodetest.Shards(2), func(cfg *local.Config) { cfg.Open, cfg.FastCommits = true, true })
 	blocked := func() client.Config {
 		cfg := cluster.Config()
 		cfg.Conn = transport.OpenAuto(netip.MustParseAddrPort("127.0.0.1:0"), transport.Options{}, wire.Keys{})

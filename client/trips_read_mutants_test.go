@@ -20,6 +20,6 @@ func TestMutantsOfZones(t *testing.T) {
 		mutant.Catch(t, name, "a scenario of client", func() string { return endsUnconfirmed(t) })
 	}
 	for name, row := range map[string]int{"reads-wait-for-followers": 0, "distance-is-a-queue": 5, "far-proposals-useless": 5} {
-		mutant.Catch(t, name, "the round trips of client", func() string { return zonings[row].wrongWay(t, nil) })
+		mutant.Catch(t, name, "the round trips of client", func() string { return zonings[row].wrongPath(t, nil) })
 	}
 }

@@ -142,7 +142,7 @@ func TestSilentFollowersCostOneLateRead(t *testing.T) {
 				clear(p.Data)
 			}
 		}))
-		for followers := range time.Duration(2) { // without any, the long way is left
+		for followers := range time.Duration(2) { // without any, the slow path is left
 			nextFails.Store(true)
 			if late := d.gets(c, 120, 1+followers); late != 1 {
 				t.Errorf("%d silent followers: %d late reads", 1+followers, late)

@@ -40,8 +40,8 @@ func (z zoning) between(a, b int) time.Duration {
 	return far
 }
 
-// wrongWay compares each kind of call with the better of its two ways.
-func (z zoning) wrongWay(t *testing.T, disks []time.Duration) (wrong string) {
+// wrongPath compares each kind of call with the better of its two ways.
+func (z zoning) wrongPath(t *testing.T, disks []time.Duration) (wrong string) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDistantAt(t, 1, 3, far, sites{between: z.between, disks: disks})
 		leader, one, other := z.between(clientHost, 0), z.between(clientHost, 1), z.between(clientHost, 2)
@@ -89,7 +89,7 @@ func TestCallsTakeTheBetterWay(t *testing.T) {
 	t.Parallel()
 	for _, z := range zonings {
 		for durability, disks := range map[string][]time.Duration{"async": nil, "sync": {1, 1, 1}} {
-			if wrong := z.wrongWay(t, disks); wrong != "" {
+			if wrong := z.wrongPath(t, disks); wrong != "" {
 				t.Errorf("with %s:\n%s", durability, wrong)
 			}
 		}

@@ -107,7 +107,7 @@ var earlyMistakes = map[string]string{
 // rareEarlyMistakes need a rare sequence of events.
 var rareEarlyMistakes = []string{"majority-is-enough", "merge-while-serving", "notes-end-with-time", "early-without-log"}
 
-func TestMutantEarlyDecisions(t *testing.T) {
+func TestMutantFastDecisions(t *testing.T) {
 	mutant.Catch(t, "noted-before-saved", "killed processes in paxos", killedWithProposals)
 	mutant.Catch(t, "claim-forgets-proposals", "a claim in paxos", claimWithProposals)
 	mutant.Catch(t, "offloaded-by-number", "a copied ID in paxos", copiedID)

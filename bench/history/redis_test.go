@@ -29,7 +29,7 @@ var redisKills = flag.Int("kills", 4, "how often TestSlowHistoryThroughRedis kil
 // server soon gives up, so that the history shows whether its errors tell the truth.
 func TestSlowHistoryThroughRedis(t *testing.T) {
 	const nodes, workers, commitsPerStep = 3, 8, 100
-	c, err := local.Start(t.Context(), local.Config{Nodes: nodes, Shards: 3, Durability: server.Async, EarlyCommits: true})
+	c, err := local.Start(t.Context(), local.Config{Nodes: nodes, Shards: 3, Durability: server.Async, FastCommits: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -36,9 +36,9 @@ type Report struct {
 	// StealPercent is the share of CPU time that the hypervisor gave to other guests. With more
 	// than a few per cent, the results are not reliable.
 	StealPercent float64 `json:"steal_percent"`
-	// EarlyPercent is the share of commits that took one round trip, among those that were sent to
-	// all replicas at once.
-	EarlyPercent float64 `json:"early_percent"`
+	// FastCommitPercent is the share of commits that took one round trip, among those that were
+	// sent to all replicas at once.
+	FastCommitPercent float64 `json:"early_percent"`
 	// Unstarted counts operations of an open loop that were due and had no free client.
 	Unstarted int64 `json:"unstarted"`
 	// Missing counts reads of keys that do not exist.
@@ -53,8 +53,8 @@ type Report struct {
 	// MaxMicros is the longest latency. It shows a stall that delays too few operations for p99.9.
 	MaxMicros float64 `json:"max_us"`
 	Seed      uint64  `json:"seed"`
-	// ShortPercent is the share of reads that took the fast path.
-	ShortPercent float64 `json:"short_percent"`
+	// FastReadPercent is the share of reads that took the fast path.
+	FastReadPercent float64 `json:"short_percent"`
 	// Kinds describes each kind of operation. It is a pointer, so that reports are comparable.
 	Kinds *[]KindReport `json:"kinds,omitempty"`
 
@@ -149,11 +149,11 @@ func (r *Report) Text(w io.Writer) error {
 		loop = fmt.Sprintf("%g/s due, %d unstarted", r.Rate, r.Unstarted)
 	}
 	early := ""
-	if r.EarlyPercent > 0 {
-		early = fmt.Sprintf(", %.1f %% early", r.EarlyPercent)
+	if r.FastCommitPercent > 0 {
+		early = fmt.Sprintf(", %.1f %% early", r.FastCommitPercent)
 	}
-	if r.ShortPercent > 0 {
-		early += fmt.Sprintf(", %.1f %% short reads", r.ShortPercent)
+	if r.FastReadPercent > 0 {
+		early += fmt.Sprintf(", %.1f %% short reads", r.FastReadPercent)
 	}
 	_, err := fmt.Fprintf(w, "%s, %s, %d clients, %s: %.0f op/s, p50 %.0f us, p99 %.0f us, p99.9 %.0f us%s, %.3f retries per commit, %d aborted, %d errors, cpu %.1f us/op, steal %.1f %%, max %.0f us, %d missing, seed %d\n",
 		r.Workload, r.Distribution, r.Clients, loop, r.OpsPerSecond, r.P50Micros, r.P99Micros, r.P999Micros, early,

@@ -65,7 +65,7 @@ type losses struct{ shards map[topology.ID]bool }
 func Start(t testing.TB, opts ...Option) *Cluster {
 	t.Helper()
 	c := &Cluster{lost: &losses{shards: map[topology.ID]bool{}}, cuts: &cuts{open: map[cut]int{}}, layouts: &layouts{}}
-	cfg := local.Config{Nodes: defaultNodes, Shards: defaultShards, Durability: server.Sync, EarlyCommits: true,
+	cfg := local.Config{Nodes: defaultNodes, Shards: defaultShards, Durability: server.Sync, FastCommits: true,
 		Loses: c.faults.loses, Cuts: c.cuts.has}
 	for _, opt := range opts {
 		opt(&cfg)

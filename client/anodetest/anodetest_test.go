@@ -121,8 +121,8 @@ func TestTheNodesHaveDefaultSettings(t *testing.T) {
 	t.Setenv("TMPDIR", temp)
 	t.Run("cluster", func(t *testing.T) {
 		cluster := anodetest.Start(t, func(c *local.Config) {
-			if c.Durability != server.Sync || !c.EarlyCommits {
-				t.Errorf("the nodes have durability %v, and early commits %t", c.Durability, c.EarlyCommits)
+			if c.Durability != server.Sync || !c.FastCommits {
+				t.Errorf("the nodes have durability %v, and early commits %t", c.Durability, c.FastCommits)
 			}
 		})
 		cluster.Kill(t, 1)

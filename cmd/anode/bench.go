@@ -218,13 +218,13 @@ func (b *bench) run(ctx context.Context, w *workload.Workload, c *config.Client)
 			return err
 		}
 	}
-	early, short := percent(dbs, (*client.Client).EarlyCommits), percent(dbs, shortReads)
+	fastCommits, fastReads := percent(dbs, (*client.Client).EarlyCommits), percent(dbs, countFastReads)
 	cfg.Workload, cfg.Stores = w, b.stores(dbs, b.clients)
 	report, err := runner.Run(ctx, cfg)
 	if err != nil {
 		return err
 	}
-	report.EarlyPercent, report.ShortPercent = early(), short()
+	report.FastCommitPercent, report.FastReadPercent = fastCommits(), fastReads()
 	if report.Missing > 0 {
 		fmt.Fprintf(os.Stderr, "warning: %d reads found no key; --no-load needs an earlier run with the same --keys and --insert-order\n", report.Missing)
 	}
@@ -261,7 +261,7 @@ func percent(dbs []*client.Client, count func(*client.Client) (some, all uint64)
 	}
 }
 
-func shortReads(db *client.Client) (short, all uint64) {
+func countFastReads(db *client.Client) (fastReads, all uint64) {
 	s := db.Stats()
 	return s.ShortReads, s.ShortReads + s.LongReads
 }

@@ -53,12 +53,12 @@ func (b *bench) runTPCC(ctx context.Context, dbs []*client.Client, times runner.
 			return err
 		}
 	}
-	early, short := percent(dbs, (*client.Client).EarlyCommits), percent(dbs, shortReads)
+	fastCommits, fastReads := percent(dbs, (*client.Client).EarlyCommits), percent(dbs, countFastReads)
 	report, err := tpcc.Run(ctx, cfg)
 	if err != nil {
 		return err
 	}
-	report.EarlyPercent, report.ShortPercent = early(), short()
+	report.FastCommitPercent, report.FastReadPercent = fastCommits(), fastReads()
 	fmt.Fprintln(cfg.Progress, "checking the books")
 	err = report.Check(ctx, dbs[0], cfg.Timeout)
 	if report.Missing > 0 {

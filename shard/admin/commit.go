@@ -24,6 +24,6 @@ func (e *Endpoint) switchCommit(r *http.Request) (int, any) {
 	if q.Commit != CommitTapir && q.Commit != CommitLog {
 		return http.StatusBadRequest, complain("commit is %.20q: choose %s or %s", q.Commit, CommitTapir, CommitLog)
 	}
-	e.node.SetEarlyCommits(q.Commit == CommitTapir)
+	e.node.SetFastCommits(q.Commit == CommitTapir)
 	return http.StatusOK, q
 }

@@ -24,7 +24,7 @@ func (idle) Describe(context.Context) NodeStatus                                
 func (idle) Problems(context.Context) []Problem                                   { return nil }
 func (idle) SetOffloads(context.Context, *topology.ID, replica.Offloads) error    { return nil }
 func (idle) DropOffloads(context.Context, *topology.ID, replica.Offloads) error   { return nil }
-func (idle) SetEarlyCommits(bool)                                                 {}
+func (idle) SetFastCommits(bool)                                                  {}
 func (idle) Losses(context.Context) ([]Loss, error)                               { return nil, nil }
 func (idle) AcceptLoss(context.Context, topology.ID, *string) (l Loss, err error) { return l, nil }
 

@@ -22,8 +22,8 @@ type Node interface {
 	// DropOffloads switches some offloads off, and leaves the other offloads as they are.
 	DropOffloads(ctx context.Context, id *topology.ID, these replica.Offloads) error
 
-	// SetEarlyCommits says whether the leaders on the node reply early to clients.
-	SetEarlyCommits(on bool)
+	// SetFastCommits says whether the leaders on the node reply early to clients.
+	SetFastCommits(on bool)
 
 	// Losses returns the lost shards that have a replica on this node.
 	Losses(ctx context.Context) ([]Loss, error)

@@ -44,8 +44,8 @@ type Config struct {
 	// Durability says what the data survives. With Async and Sync it is in a temporary directory
 	// until the cluster stops.
 	Durability server.Durability
-	// EarlyCommits: leaders reply early, see [server.Config].
-	EarlyCommits bool
+	// FastCommits: leaders reply early, see [server.Config].
+	FastCommits bool
 	// Offload says whether the nodes use offloads.
 	Offload offload.Mode
 	// Admin returns the admin address of a node, by its index; nil means that there is none.
@@ -176,7 +176,7 @@ func (c *Cluster) start(ctx context.Context) (err error) {
 // StartNode starts a node that was killed.
 func (c *Cluster) StartNode(ctx context.Context, i int) error {
 	cfg := server.Config{Topology: c.Topology, Name: c.Topology.Nodes[i].Name, Disks: c.disks[i].promise, MetadataFile: &c.disks[i].metadata, Offload: c.cfg.Offload,
-		Durability: c.cfg.Durability, EarlyCommits: c.cfg.EarlyCommits, Encryption: c.cfg.Encryption, FeatureLevel: c.cfg.FeatureLevel,
+		Durability: c.cfg.Durability, FastCommits: c.cfg.FastCommits, Encryption: c.cfg.Encryption, FeatureLevel: c.cfg.FeatureLevel,
 		Keys: c.keys(), Loses: c.cfg.Loses, Cuts: c.cfg.Cuts, MemoryLimit: server.ProcessMemory() / int64(len(c.Topology.Nodes))}
 	if cfg.Topology.Nodes = c.Topology.Nodes[:c.cfg.Nodes]; i >= c.cfg.Nodes {
 		cfg.Topology, cfg.Address, cfg.Join = topology.Topology{}, c.Servers()[i], c.Servers()[:i]

@@ -253,7 +253,7 @@ func addsStoredWrong(t *testing.T) string {
 }
 
 // An early reply names the hash of the head, and promises nothing that the log denies.
-func TestEarlyDecisionsOfAUser(t *testing.T) { holds(t, decidesUserWrong) }
+func TestFastDecisionsOfAUser(t *testing.T) { holds(t, decidesUserWrong) }
 
 func decidesUserWrong(t *testing.T) string {
 	g, _ := encryptedShard(t, bothKeys, wire.EncryptionOn)

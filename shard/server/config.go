@@ -96,9 +96,9 @@ type Config struct {
 	// OwnProcess says that the process runs nothing else. The node then adapts the process to
 	// itself.
 	OwnProcess bool
-	// EarlyCommits: leaders on this node reply early to clients, so that commits take one round
+	// FastCommits: leaders on this node reply early to clients, so that commits take one round
 	// trip. See package tapir.
-	EarlyCommits bool
+	FastCommits bool
 	// Offload says whether kernel programs do a part of the protocol. They are attached to the
 	// interface that leads to the other nodes, until the node stops. That needs privileges.
 	Offload offload.Mode

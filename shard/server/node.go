@@ -47,8 +47,8 @@ type Node struct {
 	bootstrap atomic.Uint64
 	entries   entries
 	startedAt time.Time
-	// earlyCommits begins as the value of the configuration.
-	earlyCommits atomic.Bool
+	// fastCommits begins as the value of the configuration.
+	fastCommits atomic.Bool
 
 	offloads offloads
 	journals journals
@@ -74,7 +74,7 @@ type Node struct {
 func newNode(cfg Config, data *dataDir) *Node {
 	n := &Node{cfg: cfg, data: data, memory: process.NewMemory(0, 0), audit: audit.New(cfg.Log), loaded: make(chan struct{}),
 		proofKey: proofKey(cfg.Keys), secrets: seal.ForNode(cfg.Keys, cfg.Encryption), startedAt: time.Now(), packetBytes: cfg.DatagramBytes}
-	n.earlyCommits.Store(cfg.EarlyCommits)
+	n.fastCommits.Store(cfg.FastCommits)
 	n.entries.init(&n.cfg, data, &n.problems)
 	n.blocked = blockedPorts{problems: &n.problems, of: map[string]map[wire.Addr]error{}}
 	n.offloads = offloads{cfg: &n.cfg, problems: &n.problems, wg: &n.wg}
@@ -330,16 +330,16 @@ func (n *Node) AdminAddr() string {
 	return n.admin.Addr()
 }
 
-// SetEarlyCommits says whether the leaders on this node reply early to clients, from the next
+// SetFastCommits says whether the leaders on this node reply early to clients, from the next
 // transaction on. Clients notice nothing.
-func (n *Node) SetEarlyCommits(on bool) {
-	if n.earlyCommits.Swap(on) != on {
+func (n *Node) SetFastCommits(on bool) {
+	if n.fastCommits.Swap(on) != on {
 		n.cfg.Log.Info("commits were switched", "commit", n.commit())
 	}
 }
 
 func (n *Node) commit() string {
-	if n.earlyCommits.Load() {
+	if n.fastCommits.Load() {
 		return admin.CommitTapir
 	}
 	return admin.CommitLog

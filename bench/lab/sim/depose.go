@@ -13,7 +13,7 @@ import (
 	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
-// Situations of reads on the short way.
+// Situations of reads on the fast path.
 const (
 	readByClient = "read that its client confirms"
 	readDeposed  = "outdated answer of a deposed leader"
@@ -106,7 +106,7 @@ func (d *deposal) directs(c *oldClient) bool {
 	}
 	d.reader = c.driver
 	switch w := c.s.w; {
-	case d.reads < 2: // the first one learns that there is a short way
+	case d.reads < 2: // the first one learns that there is a fast path
 		d.reads++
 		c.view(d.key, true, func() { w.after(c.s.drawPause(), c.next) })
 	case d.leader == nil && !d.pause():

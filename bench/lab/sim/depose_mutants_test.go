@@ -29,7 +29,7 @@ func runRaces(seed int64) error {
 	return err
 }
 
-func TestMutantsOfShortReads(t *testing.T) {
+func TestMutantsOfFastReads(t *testing.T) {
 	deposals := func(m Mode) func(int64) error {
 		return func(seed int64) error { _, err := runDeposals(seed, m); return err }
 	}

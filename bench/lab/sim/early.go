@@ -9,7 +9,7 @@ import (
 
 // Situations of early decisions.
 const (
-	earlyCommit = "commit decided early"
+	fastCommit  = "commit decided early"
 	earlyMerged = "recorded proposals merged by a new leader"
 )
 

@@ -52,7 +52,7 @@ func Situations(loss bool) (all []Situation) {
 		promiseWithheld, clusterBootstrapped, formedAgain, recovered, returned, recoveryView, recoveryMet, recoveryTogether,
 		diedSending, diedUnanswered, diedCommitting, diedIdle,
 		recoveries, settledCommits, settledAborts, refusedLate, forgottenAgreed, sessionsExpired,
-		strangerForged, operationDone, earlyCommit, earlyMerged, commitDelayed,
+		strangerForged, operationDone, fastCommit, earlyMerged, commitDelayed,
 		savedStart, savedIncomplete, savedAll, savedCheckpoint, savedUnsynced, diskLags, diskLagsMany,
 		savedTorn, savedPinned, savedProposal, journalFull, powerAll, diskCorrupt, diskRemoved,
 		archiveRead, archiveDamaged, archiveRemoved, keysDropped,
@@ -72,7 +72,7 @@ func Situations(loss bool) (all []Situation) {
 func PowerSituations() []Situation {
 	return slices.Concat(within(always, sawLoss, coldStart, wholeKept), within(100, powerPartial, powerApart, writeLost),
 		within(soon, coldWithout, servedAlone, coldMerged, powerAll, powerSync, powerRecovering, powerForming, powerElecting, powerHung,
-			outageSeconds, outageMinutes, wholeLost, earlyCommit, diedSending, settledCommits, settledAborts, kernelStored,
+			outageSeconds, outageMinutes, wholeLost, fastCommit, diedSending, settledCommits, settledAborts, kernelStored,
 			sharedRead, mergedCommit, mergedAcross, mergedResent, lastCommit, pipelinedCommit, halfLost,
 			withdrawnByClient, withdrawnVote, lastReleaseRun))
 }
@@ -81,7 +81,7 @@ func PowerSituations() []Situation {
 func accessSituations(m Mode) []Situation {
 	all := within(always, encryptedFrame, encryptedAgain, userNarrowed, userWidened, userRotated, userRevoked,
 		callRead+deniedCall, callScan+deniedCall, callCommit+deniedCall, deniedAcross, allowedRacing, forgedName, forgedSession)
-	all = append(all, within(enough, callWatch+deniedCall, callSetUser+deniedCall, deniedRevoked, earlyCommit, kernelStored, kernelRecorded)...)
+	all = append(all, within(enough, callWatch+deniedCall, callSetUser+deniedCall, deniedRevoked, fastCommit, kernelStored, kernelRecorded)...)
 	all = append(all, within(soon, clearFrame, loginLate, loginRevoked, userMissed, userElecting, deniedMerged, pinnedOpened, pinnedEntry, pinnedProposal)...)
 	switch {
 	case m.Power:

@@ -210,7 +210,7 @@ func (s *Sums) rows() [][]string {
 		{"faults injected; skipped, because they were impossible or would have lost data", n(s.Injected) + "; " + n(s.Skipped)},
 		{"transactions committed; aborted; with an unknown outcome", n(s.Committed) + "; " + n(s.Aborted) + "; " + n(s.Unknown)},
 		{"transactions committed together with those of other callers", count(int(s.Merged))},
-		{"reads that followers confirmed to the client, on the short way", count(int(s.ShortReads))},
+		{"reads that followers confirmed to the client, on the short way", count(int(s.FastReads))},
 		{"other reads of the present", count(int(s.LongReads))},
 		{"reads among both that the kernel of a leader answered", count(int(s.CachedReads))},
 		{"reads of the clients that repeat them; those that a kernel answered", n(s.ReaderReads) + "; " + n(s.ReaderHits)},

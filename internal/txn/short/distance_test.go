@@ -18,7 +18,7 @@ func distanceFollowsTheNetwork() string {
 		every wire.Duration
 		took  all // in turn, each for several calls
 		want  wire.Duration
-		short bool
+		fast  bool
 	}{
 		{"a near leader", 10, ms, all{ms}, ms, true},
 		{"a burst", 1000, 0, all{20 * ms}, ms, false},
@@ -32,8 +32,8 @@ func distanceFollowsTheNetwork() string {
 			now = now.Add(step.every)
 			r.TookAt(now, &shard, step.took[i/rtt.SteadyCalls%len(step.took)], ms/10)
 		}
-		if shard.Time() != step.want || r.Short() != step.short {
-			return fmt.Sprintf("after %s the distance is %d ms, and short is %v", step.name, shard.Time()/ms, r.Short())
+		if shard.Time() != step.want || r.Fast() != step.fast {
+			return fmt.Sprintf("after %s the distance is %d ms, and short is %v", step.name, shard.Time()/ms, r.Fast())
 		}
 	}
 	return ""
@@ -47,7 +47,7 @@ func shardsHaveTheirOwnDistance() string {
 			r.TookAt(0, &shards[i], took, ms/10)
 		}
 	}
-	if !r.Short() || r.Within(&shards[2], ms/10) < 50*ms {
+	if !r.Fast() || r.Within(&shards[2], ms/10) < 50*ms {
 		return "far shards beside a near one take the long way"
 	}
 
@@ -55,7 +55,7 @@ func shardsHaveTheirOwnDistance() string {
 	for range rtt.SteadyCalls {
 		r.TookAt(0, new(rtt.Unqueued), 20*ms, ms/10)
 	}
-	if !r.Short() {
+	if !r.Fast() {
 		return "one read at each of several shards shows no distance"
 	}
 	return ""

@@ -1,6 +1,6 @@
-// Package short has the short way of reads, and the rule that chooses a way for reads and commits.
+// Package short has the fast path of reads, and the rule that chooses a way for reads and commits.
 //
-// On the long way, a leader gets a request, asks its followers, and answers. On the short way, the
+// On the slow path, a leader gets a request, asks its followers, and answers. On the fast path, the
 // client asks the followers while it asks the leader, which saves a round trip. Package tapir does
 // that for commits.
 //

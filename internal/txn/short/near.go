@@ -10,13 +10,13 @@ const maxPause = 256
 // that were not proposed.
 type nearby struct {
 	plain wire.Duration // about the median of those, or 0
-	// pause is for how many commits the last useless proposal has ended the short way, and left
+	// pause is for how many commits the last useless proposal has ended the fast path, and left
 	// how many of them remain.
 	pause, left int
 }
 
-// tookLongWay records a call that was not proposed.
-func (n *nearby) tookLongWay(d wire.Duration) {
+// tookSlowPath records a call that was not proposed.
+func (n *nearby) tookSlowPath(d wire.Duration) {
 	const step = 16
 	n.left = max(n.left-1, 0)
 	switch {

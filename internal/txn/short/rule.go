@@ -8,28 +8,28 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// The choice of the way. The short way saves one round trip between a leader and its followers.
-// Under load the long way takes fewer messages, because all clients share that round trip. So calls
-// take the short way while their time is spent on the network, and the long one while it is spent
-// in queues: of the client, of a host, of the leader, or for a key.
+// The choice of the way. The fast path saves one round trip between a leader and its followers.
+// Under load the slow path takes fewer messages, because all clients share that round trip. So
+// calls take the fast path while their time is spent on the network, and the long one while it is
+// spent in queues: of the client, of a host, of the leader, or for a key.
 //
 // The leader measures the round trip without queues, and names it in its answers. A client on a
 // full machine could not, because all of its calls are slow.
 
 const (
-	// defaultTrips is the default of [Rule.Trips]. The long way itself takes two.
+	// defaultTrips is the default of [Rule.Trips]. The slow path itself takes two.
 	defaultTrips = 5
 	// A Rule counts the calls that have waited, less the others, within these bounds. Above 1 it
-	// chooses the long way. So the first two calls decide, and later a few lost packets or lucky
+	// chooses the slow path. So the first two calls decide, and later a few lost packets or lucky
 	// calls change nothing.
 	minQueued, maxQueued = -2, 10
 )
 
-// Rule chooses the way for one kind of calls of one client. It begins with the short way.
+// Rule chooses the way for one kind of calls of one client. It begins with the fast path.
 type Rule struct {
 	// Trips is after how many round trips a call counts as one that has waited. 0 is the default.
 	Trips int
-	// Reads means that the short way can also save a validation, which pays at any distance.
+	// Reads means that the fast path can also save a validation, which pays at any distance.
 	Reads bool
 
 	queued int
@@ -38,8 +38,8 @@ type Rule struct {
 	nearby  nearby
 }
 
-// Short reports whether the next call should take the short way.
-func (r *Rule) Short() bool { return r.queued <= 1 && r.nearby.left == 0 }
+// Fast reports whether the next call should take the fast path.
+func (r *Rule) Fast() bool { return r.queued <= 1 && r.nearby.left == 0 }
 
 // isFar reports whether calls take long without any queue. A new client of a full cluster has seen
 // nothing but queues.
@@ -48,7 +48,7 @@ func isFar(to *rtt.Unqueued) bool { return to.Time() >= times.FarTrip && to.Stea
 // slack returns by how much calls on the two ways can differ without any queue.
 func slack(saves wire.Duration) wire.Duration { return 2 * saves }
 
-// limit returns how long a call may take for which the short way saves some time.
+// limit returns how long a call may take for which the fast path saves some time.
 func (r *Rule) limit(to *rtt.Unqueued, saves wire.Duration) wire.Duration {
 	limit := wire.Duration(cmp.Or(r.Trips, defaultTrips)) * saves
 	if r.Trips == 0 && isFar(to) {
@@ -96,8 +96,8 @@ func (r *Rule) TookCached(now wire.Time, shard *rtt.Unqueued, d, saves wire.Dura
 
 // count counts a call as queued if a distance does not explain its time.
 func (r *Rule) count(now wire.Time, to *rtt.Unqueued, d, saves wire.Duration) {
-	if !r.Short() {
-		r.nearby.tookLongWay(d)
+	if !r.Fast() {
+		r.nearby.tookSlowPath(d)
 	}
 	wasFar := isFar(&r.nearest)
 	r.nearest.AddCall(now, d, slack(saves))
@@ -111,9 +111,9 @@ func (r *Rule) count(now wire.Time, to *rtt.Unqueued, d, saves wire.Duration) {
 	r.queued = max(r.queued-1, minQueued)
 }
 
-// Failed records a commit that was voted down, which shows a queue for a key. On the short way a
+// Failed records a commit that was voted down, which shows a queue for a key. On the fast path a
 // failure is reported only when the disks have it. So at least the next commit, which is
-// probably the retry, takes the long way.
+// probably the retry, takes the slow path.
 func (r *Rule) Failed() {
 	if r.queued == minQueued {
 		r.queued = 2

@@ -20,7 +20,7 @@ var rules = []struct {
 	{"earlier-question-confirms any-tag-confirms any-view-confirms any-epoch-confirms any-incarnation-confirms " +
 		"confirmation-counts-twice leader-confirms-itself strangers-confirm", onlyTrueFollowersConfirm},
 	{"silent-follower-asked", theFastestAreAsked},
-	{"queues-ignored useless-proposals", queuesChooseTheLongWay},
+	{"queues-ignored useless-proposals", queuesChooseTheSlowPath},
 	{"distance-stays-a-queue queue-is-distance chance-is-distance shrinking-queue-is-distance", onlySteadyTimesAreDistance},
 	{"distance-never-grows queues-end-distance burst-is-distance rare-calls-show-nothing", distanceFollowsTheNetwork},
 	{"far-shard-is-a-queue each-shard-learns-alone", shardsHaveTheirOwnDistance},
@@ -99,25 +99,25 @@ func theFastestAreAsked() string {
 	return ""
 }
 
-func queuesChooseTheLongWay() string {
+func queuesChooseTheSlowPath() string {
 	var r Rule
 	for i, step := range []struct {
 		calls       int
 		took, saves wire.Duration
-		short       bool
+		fast        bool
 	}{{100, 60 * ms, 30 * ms, true}, {2, 500 * ms, ms, true}, {100, 12 * ms, ms, false}, {2, 2 * ms, ms, false}, {10, 2 * ms, ms, true},
 		{100, 10 * ms, ms, false}, {10, 2 * ms, ms, true}} {
 		for range step.calls {
 			r.Took(0, step.took, step.saves)
 		}
-		if r.Short() != step.short {
+		if r.Fast() != step.fast {
 			return fmt.Sprintf("step %d, %+v: the other way", i, step)
 		}
 	}
-	if r.Proposed(ms, 2*ms); !r.Short() {
+	if r.Proposed(ms, 2*ms); !r.Fast() {
 		return "a proposal that has saved half of the time ends the short way"
 	}
-	if r.Proposed(ms, ms+ms/10); r.Short() {
+	if r.Proposed(ms, ms+ms/10); r.Fast() {
 		return "proposals go on although the logs are as fast"
 	}
 	return ""
@@ -126,7 +126,7 @@ func queuesChooseTheLongWay() string {
 func onlySteadyTimesAreDistance() string {
 	for _, row := range []struct {
 		millis []wire.Duration
-		ways   string // after each read of a new client: short or long
+		paths  string // after each read of a new client: short or long
 	}{
 		{[]wire.Duration{100, 104, 99, 101, 300, 100}, "sllsss"},
 		{[]wire.Duration{100, 100, 100, 130, 100, 100, 100, 130}, "sllllsss"},
@@ -134,13 +134,13 @@ func onlySteadyTimesAreDistance() string {
 		{[]wire.Duration{100, 101, 200, 100, 102, 150, 100}, "sllllll"},
 	} {
 		var shard rtt.Unqueued
-		r, ways := Rule{Reads: true}, ""
+		r, paths := Rule{Reads: true}, ""
 		for _, took := range row.millis {
 			r.TookAt(0, &shard, took*ms, ms/10)
-			ways += map[bool]string{true: "s", false: "l"}[r.Short()]
+			paths += map[bool]string{true: "s", false: "l"}[r.Fast()]
 		}
-		if ways != row.ways {
-			return fmt.Sprintf("after reads of %d ms the ways are %s, want %s", row.millis, ways, row.ways)
+		if paths != row.paths {
+			return fmt.Sprintf("after reads of %d ms the ways are %s, want %s", row.millis, paths, row.paths)
 		}
 	}
 	return ""
@@ -157,7 +157,7 @@ func nearProposalsMustGain() string {
 	}{{85 * us, 1, 10}, {50 * us, 1000 - maxPause, 1000}} {
 		proposals := 0
 		for range 1000 {
-			if !r.Short() {
+			if !r.Fast() {
 				r.Took(0, 80*us, 40*us)
 				continue
 			}

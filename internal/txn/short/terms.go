@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// Terms are what a leader says about the short way in its answer to a read. The zero Terms offer
+// Terms are what a leader says about the fast path in its answer to a read. The zero Terms offer
 // none, and have an empty encoding.
 type Terms struct {
 	// Unconfirmed means that the leader has left it to the client to ask the followers.

@@ -94,7 +94,7 @@ func onCachedReply(now wire.Time, c *Coordinator, from Target, body []byte) {
 		return
 	}
 	g := req.shard
-	terms := short.Terms{Unconfirmed: req.short.question != 0, Saves: g.confirming.saves, Members: source.Members}
+	terms := short.Terms{Unconfirmed: req.fast.question != 0, Saves: g.confirming.saves, Members: source.Members}
 	c.pool.opened, c.pool.terms = answer, terms.Append(c.pool.terms[:0])
 	req.cached.had = true
 	accepted, confirmed := c.accepts(now, req, from, wire.KindCachedReply, body, c.pool.terms)

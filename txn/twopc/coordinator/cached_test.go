@@ -223,7 +223,7 @@ var cachedRules = map[string]func(*kernelShard){
 					s.answer(had)
 				}
 			}
-			insist(s.c.ways.reads.Short() == had, "slow reads, of which the kernel has the answer: %v; the fast path: %v", had, !had)
+			insist(s.c.paths.reads.Fast() == had, "slow reads, of which the kernel has the answer: %v; the fast path: %v", had, !had)
 		}
 	},
 }

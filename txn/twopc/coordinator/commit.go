@@ -172,10 +172,10 @@ func (c *Coordinator) launch(now wire.Time, t *transaction) {
 	t.seq = c.nextSeq
 	c.nextSeq++
 	if slices.ContainsFunc(t.participants, func(p participant) bool { return len(p.work.Reads)+len(p.work.Ranges) > 0 }) {
-		c.ways.writers++
+		c.paths.writers++
 	}
 	t.chooseLast(c)
-	early := t.last == nil && c.wantsEarly(t)
+	early := t.last == nil && c.wantsFastPath(t)
 	requests := c.encode(t, early)
 	for i, req := range requests {
 		if len(req.Body) > c.cfg.MaxBody {

@@ -129,7 +129,7 @@ type Coordinator struct {
 	remindAt wire.Time
 	turns    turns
 	hot      hotKeys
-	ways     ways
+	paths    paths
 	ticks    ticks
 	// restore is the number of the restore that this client carries out, or 0. See SetGate.
 	restore uint64
@@ -157,7 +157,7 @@ func New(cfg Config) *Coordinator {
 		layout:     slots.NewLayout(cfg.Map, 0, nil),
 		salt:       salt,
 		ticks:      ticks{now: 1},
-		ways:       ways{reads: short.Rule{Trips: cfg.QueuedTrips, Reads: true}, commits: short.Rule{Trips: cfg.QueuedTrips}},
+		paths:      paths{reads: short.Rule{Trips: cfg.QueuedTrips, Reads: true}, commits: short.Rule{Trips: cfg.QueuedTrips}},
 		nextSeq:    cfg.First,
 		nonce:      uint64(cfg.Client),
 		secrets:    rand.NewChaCha8(cfg.Secret),

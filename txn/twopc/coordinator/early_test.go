@@ -70,8 +70,8 @@ func sentKinds(r *Ready) (kinds []wire.Kind) {
 	return kinds
 }
 
-// commitsEarly decides a transaction early, and returns what the coordinator did wrong, or "".
-func commitsEarly(t *testing.T) string {
+// commitsOnFastPath decides a transaction early, and returns what the coordinator did wrong, or "".
+func commitsOnFastPath(t *testing.T) string {
 	c, keys := early(t)
 	c.Commit(0, 1, putWork(keys...))
 	if r := c.Ready(); !slices.Equal(sentKinds(&r), slices.Repeat([]wire.Kind{wire.KindPropose}, 6)) {
@@ -96,8 +96,8 @@ func commitsEarly(t *testing.T) string {
 	return ""
 }
 
-func TestEarlyDecision(t *testing.T) {
-	if why := commitsEarly(t); why != "" {
+func TestFastDecision(t *testing.T) {
+	if why := commitsOnFastPath(t); why != "" {
 		t.Error(why)
 	}
 }
@@ -134,7 +134,7 @@ func TestAProposalIsACopyInFlight(t *testing.T) {
 
 // A caller that was answered early is not answered again when the shard turns out to have lost its
 // data.
-func TestALossAfterAnEarlyDecision(t *testing.T) {
+func TestALossAfterAFastDecision(t *testing.T) {
 	c, keys := early(t)
 	c.Commit(0, 1, putWork(keys...))
 	decide(c, 4)

@@ -35,7 +35,7 @@ func TestCoordinatorMutants(t *testing.T) {
 		return runsTwice(single(t, func(*Config) {}))
 	})
 	for _, name := range []string{"mark-passes-early", "secret-shown-early"} {
-		mutant.Catch(t, name, "an early decision in txn/twopc/coordinator", func() string { return commitsEarly(t) })
+		mutant.Catch(t, name, "an early decision in txn/twopc/coordinator", func() string { return commitsOnFastPath(t) })
 	}
 	mutant.Catch(t, "busy-means-no-effect", "a scenario of txn/twopc/coordinator", func() string { return runsAgain(t) })
 	for _, name := range coordinatorMistakes {

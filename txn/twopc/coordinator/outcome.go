@@ -15,7 +15,7 @@ func (c *Coordinator) commit(now wire.Time, t *transaction) {
 	t.enter(stageCommitting)
 	c.seen = max(c.seen, t.time)
 	if t.reported == 0 {
-		c.ways.countTime(now, t)
+		c.paths.countTime(now, t)
 	}
 	if sums, ok := t.sums(); ok { // otherwise they come with the answers to the Commit
 		c.setOutcome(t, Completion{Result: ResultCommitted, Time: t.time, Sums: sums})
@@ -40,7 +40,7 @@ func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 	t.endVoting(c)
 	t.enter(stageAborting)
 	if t.reported == 0 {
-		c.ways.countTime(now, t)
+		c.paths.countTime(now, t)
 	}
 	if c.refusedByLog(p, r) {
 		t.rejected = wrongShard(p.shard.id)

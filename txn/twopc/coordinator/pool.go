@@ -74,8 +74,8 @@ func (o *requests) age() {
 			wire.PutBuffer(req.Body)
 			req.Body = nil
 		}
-		if cap(req.short.answer) > maxPooledBody {
-			req.short = shortRead{}
+		if cap(req.fast.answer) > maxPooledBody {
+			req.fast = fastRead{}
 		}
 	}
 	n := max(0, min(len(o.older), maxPooled-len(o.free)))
@@ -90,7 +90,7 @@ func (p *pool) getRequest() *request {
 	if body == nil {
 		body = make([]byte, 0, newBody)
 	}
-	*req = request{Request: route.Request{Body: body}, slots: slots, short: shortRead{answer: req.short.answer[:0]},
+	*req = request{Request: route.Request{Body: body}, slots: slots, fast: fastRead{answer: req.fast.answer[:0]},
 		cached: cachedRead{memory: req.cached.memory[:0]}}
 	return req
 }

@@ -52,7 +52,7 @@ func (c *Coordinator) onProvisional(now wire.Time, p *participant, r *txn.TxnRep
 	case c.refusedByLog(p, r): // it is sent again, too
 	case r.Status == txn.StatusNo && p.tally != nil: // a cold start may merge the proposal, and vote yes
 	case r.Status == txn.StatusNo:
-		c.reportEarly(now, t, conflict(p, r))
+		c.reportFastOutcome(now, t, conflict(p, r))
 	case r.Status != txn.StatusYes && (p != t.last || r.Status != txn.StatusCommitted):
 		c.ignore(IgnoredMalformed)
 	case !p.provisional:
@@ -60,7 +60,7 @@ func (c *Coordinator) onProvisional(now wire.Time, p *participant, r *txn.TxnRep
 		if t.hurried {
 			c.hurryAt(p)
 		}
-		c.decideEarly(now, t)
+		c.decideOnFastPath(now, t)
 	}
 }
 
@@ -79,7 +79,7 @@ func (c *Coordinator) reportVoted(now wire.Time, t *transaction) {
 		done.Watch = &Watched{Shards: t.generations()}
 	}
 	c.seen = max(c.seen, done.Time)
-	c.reportEarly(now, t, done)
+	c.reportFastOutcome(now, t, done)
 }
 
 // hurry handles the report that a request waits for the locks of a transaction at one participant.

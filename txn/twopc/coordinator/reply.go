@@ -91,7 +91,7 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		p.noteAnswer()
 	}
 	g.repliesEarly = r.Early
-	c.ways.countVote(now, p, r.Status)
+	c.paths.countVote(now, p, r.Status)
 	if r.Saves > 0 {
 		g.earlySaves = r.Saves
 	}
@@ -172,7 +172,7 @@ func (c *Coordinator) onYes(now wire.Time, p *participant, r *txn.TxnReply) {
 		} else if t.cancelled {
 			t.resolveNext(now, c)
 		} else {
-			c.decideEarly(now, t)
+			c.decideOnFastPath(now, t)
 			t.abortIfOverloaded(now, c)
 			c.sendDeferred(now, t)
 			t.offerLast(now, c)

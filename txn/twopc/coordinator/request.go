@@ -20,7 +20,7 @@ type request struct {
 	known wire.Op
 	// version is the ownership version that the request names.
 	version wire.Op
-	short   shortRead
+	fast    fastRead
 	cached  cachedRead
 	// questionBody is memory for a question to followers that leaves with this request.
 	questionBody [40]byte
@@ -51,7 +51,7 @@ func (c *Coordinator) release(req *request) {
 	if req.nonce != 0 {
 		delete(c.requests, req.nonce)
 	}
-	if len(req.short.answer) > 0 {
+	if len(req.fast.answer) > 0 {
 		c.shard(req.Shard.ID).confirming.drop(req)
 	}
 	c.pool.putRequest(req)

@@ -158,9 +158,9 @@ type Stats struct {
 	// Proposed counts the transactions that were sent to all replicas, and Early those of them that
 	// were reported as committed before the logs had decided.
 	Proposed, Early uint64
-	// ShortReads counts the reads that followers have confirmed to this client, and LongReads the
+	// FastReads counts the reads that followers have confirmed to this client, and SlowReads the
 	// other reads of the present: one for each request, or for each key of a shared one.
-	ShortReads, LongReads uint64
+	FastReads, SlowReads uint64
 	// CachedReads counts those among both that the kernel of a leader has answered.
 	CachedReads uint64
 	// Last counts the transactions that their last participant was asked to commit at once.

@@ -64,7 +64,7 @@ func (c *Coordinator) CauseOfTransaction(id txn.ID) Cause { return c.unfinished[
 // All shards must take merged transactions, and have a session, so that it is sent at once. Work
 // that would be decided early stays alone: a merged transaction always waits for the logs.
 func (c *Coordinator) MayMerge(now wire.Time, shards []wire.ShardID, work *txn.Work) bool {
-	early := c.cfg.takesShortWay(&c.ways.commits)
+	early := c.cfg.takesFastPath(&c.paths.commits)
 	for _, id := range shards {
 		if c.unusable(id) {
 			return false

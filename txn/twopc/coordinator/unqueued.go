@@ -30,4 +30,4 @@ func (t *transaction) addUnqueued(now wire.Time) (farthest wire.Duration) {
 
 // Unqueued returns how long the last commit would have taken without queues, or 0 if there was
 // none.
-func (c *Coordinator) Unqueued() wire.Duration { return c.ways.unqueued }
+func (c *Coordinator) Unqueued() wire.Duration { return c.paths.unqueued }

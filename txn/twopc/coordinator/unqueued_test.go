@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-func TestOnlyQueuesEndEarlyDecisionsAndNoNearerShard(t *testing.T) {
+func TestOnlyQueuesEndFastDecisionsAndNoNearerShard(t *testing.T) {
 	const short, long = 100 * wire.Microsecond, 10 * wire.Millisecond
 	for slow, far := range []bool{false, true} { // the slow commits are at the near shard, or another
 		c, keys := early(t)

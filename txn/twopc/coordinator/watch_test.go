@@ -10,7 +10,7 @@ import (
 )
 
 // An early reply has no time.
-func TestStampedCommitIsNotDecidedEarly(t *testing.T) {
+func TestStampedCommitIsNotDecidedOnFastPath(t *testing.T) {
 	c, keys := early(t)
 	c.CommitStamped(0, 1, putWork(keys...), nil)
 	if r := c.Ready(); !slices.Equal(sentKinds(&r), []wire.Kind{wire.KindPrepare, wire.KindPrepare}) {

@@ -8,23 +8,23 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// ways chooses between the short and the long way. Reads and commits are counted apart, because
+// paths chooses between the short and the slow path. Reads and commits are counted apart, because
 // commits may also wait for disks.
-type ways struct {
+type paths struct {
 	reads, commits short.Rule
 	unqueued       wire.Duration // see [Coordinator.Unqueued]
 	// writers counts the commits with reads since the last linearizable read or validation.
 	writers int
 }
 
-// takesShortWay applies a rule, unless the owner's connection has no short way.
-func (cfg *Config) takesShortWay(rule *short.Rule) bool {
-	return rule.Short() && (cfg.LogOnly == nil || !cfg.LogOnly())
+// takesFastPath applies a rule, unless the owner's connection has no fast path.
+func (cfg *Config) takesFastPath(rule *short.Rule) bool {
+	return rule.Fast() && (cfg.LogOnly == nil || !cfg.LogOnly())
 }
 
 // countTime records how long the caller of a transaction has waited for the outcome. Older
 // leaders do not say what an early decision saves, so the fastest commit stands for that.
-func (w *ways) countTime(now wire.Time, t *transaction) {
+func (w *paths) countTime(now wire.Time, t *transaction) {
 	t.took = now.Sub(t.begun)
 	w.unqueued = t.addUnqueued(now)
 	if t.last != nil { // its further round trips are no queue
@@ -41,7 +41,7 @@ func (w *ways) countTime(now wire.Time, t *transaction) {
 }
 
 // countVote records that the log of a participant has answered a proposal.
-func (w *ways) countVote(now wire.Time, p *participant, status txn.Status) {
+func (w *paths) countVote(now wire.Time, p *participant, status txn.Status) {
 	if p.tally == nil || p.logged || status != txn.StatusYes && status != txn.StatusCommitted {
 		return
 	}

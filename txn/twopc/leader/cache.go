@@ -52,7 +52,7 @@ func (c *readCache) end() {
 func (c *readCache) presentBasis() cacheBasis {
 	l := c.l
 	return cacheBasis{
-		members: l.short.members, ownership: l.state.Ownership().Version, reclaiming: l.mover.Reclaiming(), gate: participant.GateOf(l.state),
+		members: l.fast.members, ownership: l.state.Ownership().Version, reclaiming: l.mover.Reclaiming(), gate: participant.GateOf(l.state),
 		shardUsers: l.state.Users().Digest(), nodeUsers: l.users.ofNode().Digest(), shift: l.state.Store().Shift(),
 	}
 }
@@ -62,10 +62,10 @@ func (c *readCache) presentBasis() cacheBasis {
 func (c *readCache) follow() {
 	switch l := c.l; {
 	case !c.active():
-	case !l.short.open || c.basis != c.presentBasis():
+	case !l.fast.open || c.basis != c.presentBasis():
 		c.end()
 	default:
-		c.table.Extend(l.users.confirmedUntil, l.short.lease, int64(l.wallAhead))
+		c.table.Extend(l.users.confirmedUntil, l.fast.lease, int64(l.wallAhead))
 	}
 }
 
@@ -113,7 +113,7 @@ func (c *readCache) begin() bool {
 // offer for the reply, or nil. That is good until the next call.
 func (c *readCache) offer(r *read, reply *txn.ReadReply) []byte {
 	l := c.l
-	if c.table == nil || !l.short.open || !c.table.Serves(r.from) || !c.begin() {
+	if c.table == nil || !l.fast.open || !c.table.Serves(r.from) || !c.begin() {
 		return nil
 	}
 	id, key, v := r.from.Ticket.Credential, r.keys[0], &reply.Values[0]
@@ -121,7 +121,7 @@ func (c *readCache) offer(r *read, reply *txn.ReadReply) []byte {
 	if keys == nil {
 		return nil
 	}
-	offer := cached.Offer{Had: c.table.Has(id, key), Leased: l.now < l.short.lease, Keys: keys.Bytes()}
+	offer := cached.Offer{Had: c.table.Has(id, key), Leased: l.now < l.fast.lease, Keys: keys.Bytes()}
 	if offer.Had && r.cache == cached.Tried && readcache.Sampled(r.nonce) {
 		c.countHits(r, len(key)+len(v.Value))
 	}
@@ -160,7 +160,7 @@ func (c *readCache) countHits(r *read, bytes int) {
 	l.meter.Bytes(l.now, r.from, others*bytes)
 	l.meter.Keys(l.now, others, func(int) []byte { return r.keys[0] })
 	l.traffic.Of(r.kind).addCalls(0, others)
-	if r.short {
-		l.traffic.ShortReads += others
+	if r.fast {
+		l.traffic.FastReads += others
 	}
 }

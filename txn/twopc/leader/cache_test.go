@@ -221,13 +221,13 @@ var cacheScenarios = []struct {
 	}},
 	{"a sample counts for the hits that the process has not seen", "samples-count-once", func(o *cachingShard) {
 		o.read(o.plainRead())
-		before := o.Traffic().ShortReads
+		before := o.Traffic().FastReads
 		for range 8 {
 			m := o.plainRead()
 			m.Nonce, m.Cache = 0, cached.Tried
 			o.read(m)
 		}
-		o.expect("reads", o.Traffic().ShortReads-before, 8*readcache.SampleOf)
+		o.expect("reads", o.Traffic().FastReads-before, 8*readcache.SampleOf)
 		o.expect("the busiest key", o.Usage().Keys[0].Key, cachedKey)
 	}},
 }

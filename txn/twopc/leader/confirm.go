@@ -120,11 +120,11 @@ func (l *Leader) Confirmed(ticket uint64) {
 	confirmed := func(b *readBatch) bool { return b.ticket != 0 && b.ticket <= ticket }
 	for _, b := range l.confirm.batches {
 		if confirmed(b) {
-			l.short.rounds.Add(l.now, l.now.Sub(b.since))
+			l.fast.rounds.Add(l.now, l.now.Sub(b.since))
 			l.state.Prefetch(b.keys)
 			l.users.confirmedUntil = b.since.Add(rights.ConfirmedFor) // the round began later
 		}
 	}
-	l.short.confirmed(l.now, ticket)
+	l.fast.confirmed(l.now, ticket)
 	l.confirm.take(confirmed, l.answerInTurn)
 }

@@ -37,9 +37,9 @@ type read struct {
 	shared, mayWrite bool
 	ownership        wire.Op // see [txn.ReadRequest]
 	// asks means that the client asks the followers, and short that the leader relies on it.
-	asks, short bool
-	small       bool // see [txn.ReadRequest]
-	probe       bool // see turn.Probe
+	asks, fast bool
+	small      bool // see [txn.ReadRequest]
+	probe      bool // see turn.Probe
 	// cache is [txn.ReadRequest].Cache for a plain read of one key, and otherwise 0.
 	cache   uint8
 	restore uint64 // see [txn.ReadRequest]
@@ -165,7 +165,7 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 		if why := whyWaiting(l.recovery, l.now, l.order.Waiter(r.name())); why != nil {
 			l.refuseRead(r, why)
 		}
-	case l.short.admit(r, &l.users, &l.traffic), !confirm && !l.users.doubtsRights(l.now, r):
+	case l.fast.admit(r, &l.users, &l.traffic), !confirm && !l.users.doubtsRights(l.now, r):
 		l.state.Prefetch(r.keys)
 		l.answerInTurn(r)
 	case l.confirm.has(r.readID, r.since.Add(-times.CopyAfter)):
@@ -265,7 +265,7 @@ func (l *Leader) sendValues(r *read, w *waiter, reply *txn.ReadReply, size int) 
 		reply.Applied = 0 // so the answer saves no validation
 	}
 	reply.Skips = true
-	reply.Terms = l.short.terms(r)
+	reply.Terms = l.fast.terms(r)
 	if r.cache != 0 {
 		reply.Cache = l.Cache.offer(r, reply)
 	}
@@ -283,7 +283,7 @@ func (l *Leader) answerValidation(r *read) {
 		}
 		l.countConflict(key)
 	}
-	body := txn.ValidateReplyBody.Append(nil, &txn.ValidateReply{Nonce: r.nonce, Valid: ok, Key: key, Terms: l.short.terms(r)})
+	body := txn.ValidateReplyBody.Append(nil, &txn.ValidateReply{Nonce: r.nonce, Valid: ok, Key: key, Terms: l.fast.terms(r)})
 	if !ok || !l.shard.TouchesUnsure(r.work) {
 		l.reply(r.from, wire.KindValidateReply, body)
 		return

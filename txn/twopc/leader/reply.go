@@ -41,7 +41,7 @@ func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 			Failure: result.Failure, Sums: result.Sums, Denial: []byte(result.Denial),
 		}
 		if m.Early {
-			m.Saves = l.cfg.earlySaves(l.short.commits.Time())
+			m.Saves = l.cfg.earlySaves(l.fast.commits.Time())
 		}
 		if r.kind == wire.KindPrepare {
 			m.Hot = l.order.HotKey(r.work())

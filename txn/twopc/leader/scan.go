@@ -60,7 +60,7 @@ func (l *Leader) answerScan(r *read, w *waiter) {
 	if l.shard.Unsure.Has(page.Changed) {
 		page.Changed = math.MaxUint64 // so the page saves no validation
 	}
-	page.Terms = l.short.terms(r)
+	page.Terms = l.fast.terms(r)
 	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
 	l.reply(r.from, wire.KindScanReply, l.replies.appendSized(size+len(page.Next), func(to []byte) []byte { return txn.ScanReplyBody.Append(to, &page) }))
 }

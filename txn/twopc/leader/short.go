@@ -8,22 +8,22 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// The short way of reads, see package short. The client asks the followers, so the read needs no
+// The fast path of reads, see package short. The client asks the followers, so the read needs no
 // read-index round. It waits for everything else like any other read.
 
-// crowdReads reads on the short way within one turn have waited in a queue. The last sample of the
+// crowdReads reads on the fast path within one turn have waited in a queue. The last sample of the
 // round trip may have, too, so the leader takes another one.
 const crowdReads = 4
 
-// shortWay is what a leader tells clients about the short way.
-type shortWay struct {
+// fastPath is what a leader tells clients about the fast path.
+type fastPath struct {
 	// members are those of the present term while open is set.
 	members short.Members
 	open    bool
 	lease   wire.Time // see [Terms]
 	// rounds and commits are the times of read-index rounds and of the log.
 	rounds, commits rtt.Unqueued
-	// reads counts those on the short way in this turn. sample means that a round is wanted for its
+	// reads counts those on the fast path in this turn. sample means that a round is wanted for its
 	// time alone. The last such round has the ticket sampling, and began at sampledAt.
 	reads     int
 	sample    bool
@@ -35,7 +35,7 @@ type shortWay struct {
 // Followed sets what answers to reads name. The zero Terms mean that the leader confirms all reads
 // itself. A majority has followed it after the time at, and it has applied all that is chosen.
 func (l *Leader) Followed(terms Terms, at wire.Time) {
-	s, leads := &l.short, l.role == leading && l.view == terms.View
+	s, leads := &l.fast, l.role == leading && l.view == terms.View
 	if s.open = leads && len(terms.Incarnations) > 0; s.open {
 		s.members = short.Members{View: terms.View, Size: len(terms.Incarnations)}
 		copy(s.members.Incarnations[:], terms.Incarnations)
@@ -47,25 +47,25 @@ func (l *Leader) Followed(terms Terms, at wire.Time) {
 }
 
 // admit decides whether the leader leaves the confirmation of a new read to its client.
-func (s *shortWay) admit(r *read, u *users, count *Traffic) bool {
+func (s *fastPath) admit(r *read, u *users, count *Traffic) bool {
 	if !s.open || r.time != 0 || r.watch != nil {
 		return false
 	}
-	if r.short = r.asks && !u.doubtsRights(r.since, r); r.short {
-		count.ShortReads++
+	if r.fast = r.asks && !u.doubtsRights(r.since, r); r.fast {
+		count.FastReads++
 		if s.reads++; r.scan != nil {
 			r.scan.Linearizable = true
 		}
 	}
 	s.sample = s.reads >= crowdReads || s.rounds.Outdated(r.since)
-	return r.short
+	return r.fast
 }
 
 // terms returns the terms for the answer to a read. They are good until the next call. An offer of
 // the kernel's answers always needs them, because its keys are for these members.
-func (s *shortWay) terms(r *read) []byte {
-	t := short.Terms{Unconfirmed: r.short, Saves: s.rounds.Time(), Members: s.members}
-	if !r.short && (!s.open || t.Saves == 0 && r.cache == 0) { // with a lease there is nothing to save
+func (s *fastPath) terms(r *read) []byte {
+	t := short.Terms{Unconfirmed: r.fast, Saves: s.rounds.Time(), Members: s.members}
+	if !r.fast && (!s.open || t.Saves == 0 && r.cache == 0) { // with a lease there is nothing to save
 		return nil
 	}
 	s.encoded = t.Append(s.encoded[:0])
@@ -73,7 +73,7 @@ func (s *shortWay) terms(r *read) []byte {
 }
 
 // ticket ends a turn, and returns the ticket of its reads, or one for a sample.
-func (s *shortWay) ticket(now wire.Time, q *confirmQueue) Ticket {
+func (s *fastPath) ticket(now wire.Time, q *confirmQueue) Ticket {
 	t := q.issueTicket()
 	if t.Number == 0 && s.sample && (s.sampling == 0 || now.Sub(s.sampledAt) > times.SampleLost) {
 		q.tickets++
@@ -84,7 +84,7 @@ func (s *shortWay) ticket(now wire.Time, q *confirmQueue) Ticket {
 }
 
 // confirmed takes the sample of a ticket without reads.
-func (s *shortWay) confirmed(now wire.Time, ticket uint64) {
+func (s *fastPath) confirmed(now wire.Time, ticket uint64) {
 	if ticket != 0 && ticket == s.sampling {
 		s.rounds.Add(now, now.Sub(s.sampledAt))
 		s.sampling = 0

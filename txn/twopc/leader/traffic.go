@@ -68,8 +68,8 @@ type Traffic struct {
 	// the requests for pipelined turns.
 	LastPrepares   uint64 `json:"last_prepares" metric:"prepares_last_total" help:"Prepares that came after the votes of all other shards, so that they take no lock at a hot key."`
 	PipelinedTurns uint64 `json:"pipelined_turns" metric:"turns_pipelined_total" help:"Requests for a pipelined turn at a hot key."`
-	// ShortReads counts the reads whose clients ask the followers.
-	ShortReads uint64 `json:"-"`
+	// FastReads counts the reads whose clients ask the followers.
+	FastReads uint64 `json:"-"`
 	// Conflicts counts transactions that were voted down.
 	Conflicts uint64 `json:"conflicts" metric:"transactions_conflicted_total" help:"Transactions that failed validation, and reads that were found stale, because of a conflict."`
 }
@@ -98,7 +98,7 @@ func (l *Leader) countResult(r *request, result *participant.Result) {
 		return
 	}
 	l.traffic.Of(r.kind).addCalls(l.now.Sub(r.since), r.calls(result))
-	l.short.commits.Add(l.now, l.now.Sub(r.since))
+	l.fast.commits.Add(l.now, l.now.Sub(r.since))
 	if r.work() != nil && result.Status == txn.StatusNo && result.Failure == 0 {
 		l.countConflict(result.Key)
 	}

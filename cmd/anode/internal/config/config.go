@@ -205,7 +205,7 @@ func (f *File) server(found *findings) (server.Config, error) {
 		Timing: paxos.DefaultTiming(), Limits: paxos.DefaultLimits(), RecoverAfter: f.RecoverAfter, SessionTimeout: f.Session,
 		WatchHistory: int64(f.WatchHistory),
 		MemoryLimit:  int64(f.MemoryLimit), StopWait: f.StopWait, FeatureLevel: wire.Level(f.FeatureLevel), Admin: f.admin(),
-		BPFDir: string(f.BPFDir), NativeXDP: f.NativeXDP, EarlyCommits: f.Commit == admin.CommitTapir,
+		BPFDir: string(f.BPFDir), NativeXDP: f.NativeXDP, FastCommits: f.Commit == admin.CommitTapir,
 		Zone: f.Zone, BootstrapWait: bootstrapWait, Encryption: f.Encryption, Provisional: f.provisional,
 	}
 	c.Address, c.Join = f.addresses(&m)

@@ -86,7 +86,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 // start starts the cluster, with the default settings of nodes.
 func (cfg *Config) start(ctx context.Context) (*local.Cluster, error) {
 	return local.Start(ctx, local.Config{Nodes: cfg.Nodes, Shards: cfg.Shards, MaxShards: cfg.Shards + 1, Log: cfg.Log, Offload: cfg.Offload,
-		Durability: server.Sync, EarlyCommits: true, Encryption: wire.EncryptionRequired})
+		Durability: server.Sync, FastCommits: true, Encryption: wire.EncryptionRequired})
 }
 
 // play runs the load, and kills nodes in the meantime. It takes longer than cfg.For if the machine

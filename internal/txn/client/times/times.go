@@ -93,7 +93,7 @@ const (
 	MaxDoubtPause = RetryMax
 )
 
-// The short way, and shared requests.
+// The fast path, and shared requests.
 const (
 	// FollowerPatience is by how much a follower may be later than its distance explains. A leader
 	// gives its followers as much.
