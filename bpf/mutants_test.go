@@ -73,12 +73,12 @@ var noticing = map[string]string{
 	"c-cells-go-back":   quorums,
 
 	"c-overflow-overrun": "TestLargeEntries",
-	"c-first-piece-only": "TestTrains",
-	"c-unverified-train": "TestTrains",
+	"c-first-piece-only": "TestGSOBatches",
+	"c-unverified-train": "TestGSOBatches",
 
-	"c-train-checksum":       "TestCopiesOfTrainsHaveTheirPseudoHeader",
-	"c-train-confirms-reads": "TestATrainOfOpZeroIsATest",
-	"c-train-unanswered":     "TestAnUnansweredTrainIsPassedUp",
+	"c-train-checksum":       "TestCopiesOfGSOBatchesHaveTheirPseudoHeader",
+	"c-train-confirms-reads": "TestAGSOBatchOfOpZeroIsATest",
+	"c-train-unanswered":     "TestAnUnansweredGSOBatchIsPassedUp",
 
 	"c-silent-duplicate": "TestSilentEntries",
 	"c-silent-cleared":   twinned,

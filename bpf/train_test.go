@@ -19,9 +19,10 @@ func piecesOf(frame []byte, limit int) [][]byte {
 	return slices.Collect(pathmtu.New(pathmtu.Config{Random: func() uint64 { return 7 }}).Cut(frame, limit, new([]byte)))
 }
 
-// The programs store a train only if the process would get the same entry from it, and they agree
-// with their model. Test runs take packets of up to a page; bench/lab/offload sends longer trains.
-func TestTrains(t *testing.T) {
+// The programs store a GSO batch only if the process would get the same entry from it, and they
+// agree with their model. Test runs take packets of up to a page; bench/lab/offload sends longer
+// GSO batches.
+func TestGSOBatches(t *testing.T) {
 	k, s, c := follower(t, 64, 0)
 	machine := model.NewMachine(64)
 	twin := machine.Open(model.Key{Addr: replicaAddr(1), Shard: testShard})
@@ -75,9 +76,9 @@ func TestTrains(t *testing.T) {
 	}
 }
 
-// The program broadcasts the same trains as its model. A test run returns only the original packet,
-// so the copies are compared by their number.
-func TestBroadcastOfTrains(t *testing.T) {
+// The program broadcasts the same GSO batches as its model. A test run returns only the original
+// packet, so the copies are compared by their number.
+func TestBroadcastOfGSOBatches(t *testing.T) {
 	namespace(t)
 	k, s, c := leader(t, 3, 1)
 	machine := model.NewMachine(1)
@@ -119,9 +120,9 @@ func TestBroadcastOfTrains(t *testing.T) {
 	}
 }
 
-// A test run has no checksum offload. The copies of a train must still have the sum of their pseudo
-// header, from which the system computes the checksums of the pieces.
-func TestCopiesOfTrainsHaveTheirPseudoHeader(t *testing.T) {
+// A test run has no checksum offload. The copies of a GSO batch must still have the sum of their
+// pseudo header, from which the system computes the checksums of the pieces.
+func TestCopiesOfGSOBatchesHaveTheirPseudoHeader(t *testing.T) {
 	namespace(t)
 	for _, f := range families {
 		c := testConfig(3, 0)
@@ -154,8 +155,8 @@ func TestCopiesOfTrainsHaveTheirPseudoHeader(t *testing.T) {
 	}
 }
 
-// The test of the replies to trains stores nothing, and can confirm no read.
-func TestATrainOfOpZeroIsATest(t *testing.T) {
+// The test of the replies to GSO batches stores nothing, and can confirm no read.
+func TestAGSOBatchOfOpZeroIsATest(t *testing.T) {
 	k, s, c := follower(t, 64, 0)
 	machine := model.NewMachine(64)
 	machine.Open(model.Key{Addr: replicaAddr(1), Shard: testShard}).Arm(toModel(c), 0)
@@ -176,8 +177,8 @@ func TestATrainOfOpZeroIsATest(t *testing.T) {
 	}
 }
 
-// If the kernel has no memory to shorten a train, the process gets it, and can answer.
-func TestAnUnansweredTrainIsPassedUp(t *testing.T) {
+// If the kernel has no memory to shorten a GSO batch, the process gets it, and can answer.
+func TestAnUnansweredGSOBatchIsPassedUp(t *testing.T) {
 	object := _KernelBytes
 	defer func() { _KernelBytes = object }()
 	changeTail, noMemory := []byte{0x85, 0, 0, 0, 38, 0, 0, 0}, []byte{0xb7, 0, 0, 0, 0xf4, 0xff, 0xff, 0xff} // call 38; r0 = -ENOMEM

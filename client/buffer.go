@@ -55,8 +55,8 @@ type entry struct {
 	combines bool
 	// needsVersion means that the transaction relies on more than the value that it has read.
 	needsVersion bool
-	// tentative means that the value was only announced. The commit compares it, see canCompare.
-	tentative bool
+	// uncommitted means that the value was only announced. The commit compares it, see canCompare.
+	uncommitted bool
 }
 
 // known reports whether the transaction knows what the key holds.
@@ -152,8 +152,8 @@ func (b *buffer) recordPages(cur *cursor) { b.valid = cur.consistent }
 // needsValidation reports whether the shards must get the buffer before its transaction may end.
 // anyMoment means that the reads may show any one moment since the transaction began. If they do,
 // it waits for the followers that have not confirmed them yet.
-func (b *buffer) needsValidation(ctx context.Context, c *conn.Conn, anyMoment bool) bool {
-	if !b.valid && (!anyMoment || b.hasWritten() || !b.showsOneMoment()) {
+func (b *buffer) needsValidation(ctx context.Context, c *conn.Conn, anyTimestamp bool) bool {
+	if !b.valid && (!anyTimestamp || b.hasWritten() || !b.showsOneTimestamp()) {
 		return true
 	}
 	doubt := b.doubt
@@ -163,8 +163,8 @@ func (b *buffer) needsValidation(ctx context.Context, c *conn.Conn, anyMoment bo
 	return !c.Confirmed(ctx, doubt)
 }
 
-// showsOneMoment reports whether there are reads, and all were true when the first one began.
-func (b *buffer) showsOneMoment() bool {
+// showsOneTimestamp reports whether there are reads, and all were true when the first one began.
+func (b *buffer) showsOneTimestamp() bool {
 	span := short.Always()
 	for i := range b.entries {
 		if e := &b.entries[i]; e.read {
@@ -235,7 +235,7 @@ func (b *buffer) addWork(k *conn.Call, writes bool) {
 	}
 	for i := range b.entries {
 		e := &b.entries[i]
-		reads := e.read && b.at == 0 && !e.tentative
+		reads := e.read && b.at == 0 && !e.uncommitted
 		if !reads && !(writes && e.written) {
 			continue
 		}
@@ -245,7 +245,7 @@ func (b *buffer) addWork(k *conn.Call, writes bool) {
 		}
 		if writes && e.written {
 			w := e.write
-			if e.tentative {
+			if e.uncommitted {
 				w = e.comparingWrite()
 			}
 			w.Key = key

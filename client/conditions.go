@@ -193,7 +193,7 @@ func readTogether(ctx context.Context, c *Client, keys []string) ([][]byte, erro
 			of = of.Union(shard.Slots).Union(slots.OfKey([]byte(key)))
 		}
 	}
-	now, err := c.moment(ctx, "commit", of)
+	now, err := c.timestamp(ctx, "commit", of)
 	if err == nil {
 		s := Snapshot{c: c, readTime: readTime{at: now.at.Time}, brief: true}
 		values, err = s.GetAll(ctx, keys...)

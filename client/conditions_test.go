@@ -178,7 +178,7 @@ func TestAConditionThatHoldsAgainIsNotReported(t *testing.T) {
 }
 
 // Both keys change all the time, and in no state is the second condition the first to fail.
-func TestEarlierConditionsAreEvaluatedAtOneMoment(t *testing.T) {
+func TestEarlierConditionsAreEvaluatedAtOneTimestamp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDistant(t, 3, 3, time.Millisecond)
 		db, other, ctx := d.open(), d.open(), within(t, patience)

@@ -44,7 +44,7 @@ func TestCount(t *testing.T) {
 // Each shard has more keys than it counts in one step. Meanwhile transactions move a key from the
 // end of the range to its beginning and back, so that steps at different moments would miss it or
 // count it twice.
-func TestACountIsOfOneMoment(t *testing.T) {
+func TestACountIsOfOneTimestamp(t *testing.T) {
 	c := newFake(t, 2).open()
 	const keys, batch = 5 * txn.MaxScanVisits / 2, 512
 	for i := 0; i < keys; i += batch {

@@ -38,7 +38,7 @@ func TestFork(t *testing.T) {
 }
 
 // After a conflict, a view reads at a held moment. Its fork reads and validates in the present.
-func TestForkLeavesAHeldMoment(t *testing.T) {
+func TestForkLeavesALockedTimestamp(t *testing.T) {
 	db := anodetest.Start(t, anodetest.Nodes(1), anodetest.Shards(1)).Open(t)
 	var fork *client.Txn
 	var runs byte

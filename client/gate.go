@@ -49,7 +49,7 @@ func (c linkedClient) atAllOwners(ctx context.Context, do func([]wire.ShardID) e
 		if err := do(shards); err != nil {
 			return err
 		}
-		_, err = c.momentAt(ctx, op, l, shards)
+		_, err = c.timestampAt(ctx, op, l, shards)
 		return err
 	})
 }

@@ -22,14 +22,14 @@ import (
 // have earlier times than its commit, and later ones have later times. Other keys count only if
 // they have not changed from before the locks until the end of the run.
 
-// lockedMoment locks the keys of the turn for an instant, and returns the time of that. The turn
+// lockedTimestamp locks the keys of the turn for an instant, and returns the time of that. The turn
 // lets the writers that have locks finish, and keeps new ones away meanwhile.
-func (o *ownTurn) lockedMoment(ctx context.Context, op string) (txn.Timestamp, error) {
+func (o *ownTurn) lockedTimestamp(ctx context.Context, op string) (txn.Timestamp, error) {
 	defer o.end()
 	if err := o.take(ctx); err != nil {
 		return 0, err
 	}
-	k := o.c.conn.NewCall(conn.Moment)
+	k := o.c.conn.NewCall(conn.Timestamp)
 	k.Layout, k.Turn = o.layout, &o.Request
 	for _, p := range o.Parts {
 		locks := slices.Clone(p.Stable)
@@ -38,7 +38,7 @@ func (o *ownTurn) lockedMoment(ctx context.Context, op string) (txn.Timestamp, e
 		}
 		k.Scanned = append(k.Scanned, coordinator.Part{Shard: p.Shard, Work: txn.Work{Ranges: locks}})
 	}
-	now, err := o.c.commitMoment(ctx, op, k)
+	now, err := o.c.commitTimestamp(ctx, op, k)
 	return now.at.Time, err
 }
 
@@ -52,7 +52,7 @@ func (n *contention) hold(ctx context.Context, b *buffer, w *contender) error {
 		before = append(before, p.Stable...)
 	}
 	for range maxResends {
-		o.plan(turn.ForMoment, turn.MaxLength)
+		o.plan(turn.ForTimestamp, turn.MaxLength)
 		o.addRelated(w.last, w.related)
 		o.addRun(w.last, true)
 		switch step {
@@ -65,7 +65,7 @@ func (n *contention) hold(ctx context.Context, b *buffer, w *contender) error {
 		if len(o.Parts) == 0 {
 			return nil
 		}
-		switch at, err := o.lockedMoment(ctx, "commit"); {
+		switch at, err := o.lockedTimestamp(ctx, "commit"); {
 		case err == nil:
 			b.at = at
 			n.held, n.hasQueued = true, true
@@ -92,9 +92,9 @@ func (o *ownTurn) commonPrefix(others turn.Spans) []byte {
 	return bytes.TrimRightFunc(prefix, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) })
 }
 
-// leaveMoment lets a run go on in the present, because it reads a shard that knows nothing of its
-// moment. The commit then validates all of its reads.
-func (b *buffer) leaveMoment() { b.at = 0 }
+// leaveTimestamp lets a run go on in the present, because it reads a shard that knows nothing of
+// its moment. The commit then validates all of its reads.
+func (b *buffer) leaveTimestamp() { b.at = 0 }
 
 // sendHeld is send for a run that has read at a held moment.
 func (n *contention) sendHeld(ctx context.Context, s sender, b *buffer, writes bool) error {
@@ -132,7 +132,7 @@ func (n *contention) sendHeld(ctx context.Context, s sender, b *buffer, writes b
 	if rest != b {
 		return s.validate(ctx, rest)
 	}
-	b.leaveMoment()
+	b.leaveTimestamp()
 	n.held = false
 	return s.send(ctx, b, writes)
 }

@@ -25,10 +25,10 @@ import (
 // an expiry. Read other keys before them, or in the same [Txn.GetAll].
 func Pipelined() Option { return func(o *options) { o.pipelined = true } }
 
-// errTentative is the cause of a conflict that costs no attempt.
-var errTentative = errors.New("the run has read a value that was not committed yet")
+// errUncommitted is the cause of a conflict that costs no attempt.
+var errUncommitted = errors.New("the run has read a value that was not committed yet")
 
-func tentativeConflict() *Error { return newError("commit", "", ErrConflict, errTentative) }
+func uncommittedConflict() *Error { return newError("commit", "", ErrConflict, errUncommitted) }
 
 // isPipelined reports whether there is an open turn that takes tentative values. o may be nil.
 func (o *ownTurn) isPipelined() bool { return o.isOpen() && len(o.Reads) > 0 }
@@ -93,7 +93,7 @@ func (t *Txn) readInNewTurn(ctx context.Context, op string, hot, keys []string) 
 	if w.open {
 		r.rank.Store(w.Rank)
 	}
-	if w.queued || t.contention.tentative {
+	if w.queued || t.contention.uncommitted {
 		t.c.hot.add(hot...)
 	}
 	return answered, err
@@ -109,8 +109,8 @@ func (n *contention) leavePipeline() {
 	}
 }
 
-// finishTentative ends a run that has read tentative values. err is the result of its function.
-func (t *Txn) finishTentative(ctx context.Context, err error) (again bool, _ error) {
+// finishUncommitted ends a run that has read tentative values. err is the result of its function.
+func (t *Txn) finishUncommitted(ctx context.Context, err error) (again bool, _ error) {
 	failure := t.failed
 	if cmp.Or(err, t.failed, t.writeFailed) == nil && !t.done && t.canCompare() {
 		_, failure = observe(ctx, t.c, Op{Name: "commit"},
@@ -127,15 +127,15 @@ func (t *Txn) finishTentative(ctx context.Context, err error) (again bool, _ err
 		e.Key = "" // it may follow from the value
 		return false, e
 	}
-	return true, tentativeConflict()
+	return true, uncommittedConflict()
 }
 
 // canCompare reports whether a conditional write can stand for each tentative read. If the key has
 // that value at the commit, a read at the commit would have returned the same.
 func (b *buffer) canCompare() bool {
 	return !slices.ContainsFunc(b.entries, func(e entry) bool {
-		return e.tentative && (!e.written || e.write.Op != txn.OpSet || e.needsVersion)
+		return e.uncommitted && (!e.written || e.write.Op != txn.OpSet || e.needsVersion)
 	})
 }
 
-func (t linkedTxn) Tentative() bool { return t.contention.tentative }
+func (t linkedTxn) Uncommitted() bool { return t.contention.uncommitted }

@@ -82,8 +82,8 @@ func keysOf(ctx context.Context, tx *client.Txn, prefix string) (n int) {
 	return n
 }
 
-// atHeldMoment loses two runs, calls third in the one that holds {t}a, and returns the runs.
-func (s *scene) atHeldMoment(third func(context.Context, *client.Txn)) int {
+// atLockedTimestamp loses two runs, calls third in the one that holds {t}a, and returns the runs.
+func (s *scene) atLockedTimestamp(third func(context.Context, *client.Txn)) int {
 	err := s.update(func(ctx context.Context, tx *client.Txn) error {
 		if valuesOf(ctx, tx, "{t}a"); s.runs <= 3 {
 			s.set(ctx, "{t}a")
@@ -124,10 +124,10 @@ var scenes = []struct {
 	}},
 	{"what had no lock is validated", "unlocked-key-trusted unlocked-range-trusted past-absence-is-recent past-range-is-recent", func(s *scene) {
 		s.set(s.ctx, "{t}b")
-		expect(s.atHeldMoment(func(ctx context.Context, tx *client.Txn) { valuesOf(ctx, tx, "{t}b", "{t}c"); keysOf(ctx, tx, "{t}b") }) == 3, "unchanged")
-		expect(s.atHeldMoment(func(ctx context.Context, tx *client.Txn) { s.set(ctx, "{t}b"); valuesOf(ctx, tx, "{t}b") }) == 4, "a key")
-		expect(s.atHeldMoment(func(ctx context.Context, tx *client.Txn) { s.set(ctx, "{t}b"); keysOf(ctx, tx, "{t}b") }) == 4, "a range")
-		expect(s.atHeldMoment(func(ctx context.Context, tx *client.Txn) {
+		expect(s.atLockedTimestamp(func(ctx context.Context, tx *client.Txn) { valuesOf(ctx, tx, "{t}b", "{t}c"); keysOf(ctx, tx, "{t}b") }) == 3, "unchanged")
+		expect(s.atLockedTimestamp(func(ctx context.Context, tx *client.Txn) { s.set(ctx, "{t}b"); valuesOf(ctx, tx, "{t}b") }) == 4, "a key")
+		expect(s.atLockedTimestamp(func(ctx context.Context, tx *client.Txn) { s.set(ctx, "{t}b"); keysOf(ctx, tx, "{t}b") }) == 4, "a range")
+		expect(s.atLockedTimestamp(func(ctx context.Context, tx *client.Txn) {
 			expect(s.rival.Delete(ctx, "{t}c") == nil)
 			valuesOf(ctx, tx, "{t}c")
 		}) == 4, "an absent key")
@@ -147,12 +147,12 @@ var scenes = []struct {
 				return !open.Load()
 			}
 		})
-		expect(s.atHeldMoment(func(ctx context.Context, tx *client.Txn) { valuesOf(ctx, tx, "{t}b") }) == 4, "it counts")
+		expect(s.atLockedTimestamp(func(ctx context.Context, tx *client.Txn) { valuesOf(ctx, tx, "{t}b") }) == 4, "it counts")
 	}},
 	{"a run that writes after all, or leaves its shards, is validated", "held-write-unvalidated moment-at-any-shard", func(s *scene) {
-		expect(s.atHeldMoment(func(ctx context.Context, tx *client.Txn) { _ = tx.Put(ctx, "{t}b", nil) }) == 4, "a write")
+		expect(s.atLockedTimestamp(func(ctx context.Context, tx *client.Txn) { _ = tx.Put(ctx, "{t}b", nil) }) == 4, "a write")
 		far := s.keyAt(int(s.db.ShardOf("{t}")+1)%3, "far")
-		expect(s.atHeldMoment(func(ctx context.Context, tx *client.Txn) { valuesOf(ctx, tx, far) }) == 4, "another shard")
+		expect(s.atLockedTimestamp(func(ctx context.Context, tx *client.Txn) { valuesOf(ctx, tx, far) }) == 4, "another shard")
 	}},
 	{"a count locks its range", "moment-without-locks", func(s *scene) {
 		locked := false

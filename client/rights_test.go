@@ -156,7 +156,7 @@ func TestALimitedUserHasTheWholeSDKWithinItsPrefixes(t *testing.T) {
 		}
 	}
 	credential := login.NewCredential(secret)
-	user := credential.Record("billing", rights.Rights{Read: []string{"price/"}, Write: []string{"bill/"}})
+	user := credential.Record("billing", rights.Permissions{Read: []string{"price/"}, Write: []string{"bill/"}})
 	must(users.Write(ctx, root, user))
 
 	db := open(secret[:])
@@ -245,7 +245,7 @@ func TestCopiesAreDeniedAndNotHidden(t *testing.T) {
 	}
 	root, secret := open(cluster.ClientKey()), [wire.KeySize]byte{1, 2, 3}
 	credential := login.NewCredential(secret)
-	if err := users.Write(ctx, root, credential.Record("reader", rights.Rights{Read: []string{""}})); err != nil {
+	if err := users.Write(ctx, root, credential.Record("reader", rights.Permissions{Read: []string{""}})); err != nil {
 		t.Fatal(err)
 	}
 	db := open(secret[:])

@@ -84,7 +84,7 @@ func TestCallersShareRequests(t *testing.T) {
 // cuttingConn claims to send large datagrams in pieces.
 type cuttingConn struct{ transport.Conn }
 
-func (cuttingConn) Trains(wire.Addr) bool { return false }
+func (cuttingConn) GSOBatches(wire.Addr) bool { return false }
 
 // A Conn that knows no pieces, such as that of ListenUDP, would send IP fragments.
 func TestLargeValuesShareOnlyWithPieces(t *testing.T) {

@@ -44,7 +44,7 @@ func (c *Client) SnapshotWith(ctx context.Context, copies []Copy) (*Snapshot, er
 	if len(copies) > 0 {
 		return c.snapshotBeside(ctx, copies)
 	}
-	now, err := c.moment(ctx, "snapshot", slots.All())
+	now, err := c.timestamp(ctx, "snapshot", slots.All())
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func (c *Client) snapshotBeside(ctx context.Context, copies []Copy) (*Snapshot, 
 			}
 			return s, nil
 		}
-		now, err := c.momentAt(ctx, "snapshot", l, shards)
+		now, err := c.timestampAt(ctx, "snapshot", l, shards)
 		if s.at = now.at.Time; err == nil {
 			return s, nil
 		}
@@ -74,31 +74,32 @@ func (c *Client) snapshotBeside(ctx context.Context, copies []Copy) (*Snapshot, 
 	}
 }
 
-// moment returns a stamp after everything that was acknowledged in some slots.
-func (c *Client) moment(ctx context.Context, op string, of slots.Set) (now Stamp, err error) {
+// timestamp returns a stamp after everything that was acknowledged in some slots.
+func (c *Client) timestamp(ctx context.Context, op string, of slots.Set) (now Stamp, err error) {
 	err = c.withLayout(ctx, op, func(l *slots.Layout) error {
 		shards, err := l.Owners(of)
 		if err == nil {
-			now, err = c.momentAt(ctx, op, l, shards)
+			now, err = c.timestampAt(ctx, op, l, shards)
 		}
 		return err
 	})
 	return now, err
 }
 
-// momentAt returns a stamp after everything that some shards of a layout have acknowledged.
-func (c *Client) momentAt(ctx context.Context, op string, l *slots.Layout, shards []wire.ShardID) (now Stamp, err error) {
-	err = c.retryMoment(ctx, op, func(ctx context.Context) (err error) {
-		k := c.conn.NewCall(conn.Moment)
+// timestampAt returns a stamp after everything that some shards of a layout have acknowledged.
+func (c *Client) timestampAt(ctx context.Context, op string, l *slots.Layout, shards []wire.ShardID) (now Stamp, err error) {
+	err = c.retryTimestamp(ctx, op, func(ctx context.Context) (err error) {
+		k := c.conn.NewCall(conn.Timestamp)
 		k.Layout, k.Shards = l, shards
-		now, err = c.commitMoment(ctx, op, k)
+		now, err = c.commitTimestamp(ctx, op, k)
 		return err
 	})
 	return now, err
 }
 
-// retryMoment repeats a moment while it fails because a shard has a new leader, or keys are locked.
-func (c *Client) retryMoment(ctx context.Context, op string, try func(context.Context) error) error {
+// retryTimestamp repeats a moment while it fails because a shard has a new leader, or keys are
+// locked.
+func (c *Client) retryTimestamp(ctx context.Context, op string, try func(context.Context) error) error {
 	return c.retry(ctx, Op{Name: op}, options{}, nil, func(ctx context.Context) (again bool, err error) {
 		err = try(ctx)
 		if e, _ := asError(err); isConflict(err) {
@@ -108,8 +109,9 @@ func (c *Client) retryMoment(ctx context.Context, op string, try func(context.Co
 	})
 }
 
-// commitMoment makes a call for a moment. It writes nothing, so an unknown outcome is a conflict.
-func (c *Client) commitMoment(ctx context.Context, op string, k *conn.Call) (Stamp, error) {
+// commitTimestamp makes a call for a moment. It writes nothing, so an unknown outcome is a
+// conflict.
+func (c *Client) commitTimestamp(ctx context.Context, op string, k *conn.Call) (Stamp, error) {
 	if err := c.do(ctx, k, op, ""); err != nil {
 		return Stamp{}, err
 	}

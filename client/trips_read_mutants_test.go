@@ -11,7 +11,7 @@ import (
 func TestMutantsOfSteps(t *testing.T) {
 	mutant.Catch(t, "reader-keeps-reservation", "a scenario of client", func() string { return keepsAReservation(t) })
 	for _, name := range []string{"pages-show-any-moment", "keys-show-any-moment", "commit-skips-validation"} {
-		mutant.Catch(t, name, "a scenario of client", func() string { return mixesMoments(t) })
+		mutant.Catch(t, name, "a scenario of client", func() string { return mixesTimestamps(t) })
 	}
 }
 

@@ -155,9 +155,9 @@ func TestSilentFollowersCostOneLateRead(t *testing.T) {
 	})
 }
 
-// mixesMoments lets two keys change together between the two reads of a transaction. Its client
+// mixesTimestamps lets two keys change together between the two reads of a transaction. Its client
 // learns of that before the second one.
-func mixesMoments(t *testing.T) (wrong string) {
+func mixesTimestamps(t *testing.T) (wrong string) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDistant(t, 2, 3, time.Millisecond)
 		c, ctx, a, b := d.open(), t.Context(), d.keyAt(0, "a"), d.keyAt(1, "b")
@@ -206,8 +206,8 @@ func mixesMoments(t *testing.T) (wrong string) {
 	return wrong
 }
 
-func TestStepsShowOneMoment(t *testing.T) {
-	if wrong := mixesMoments(t); wrong != "" {
+func TestStepsShowOneTimestamp(t *testing.T) {
+	if wrong := mixesTimestamps(t); wrong != "" {
 		t.Error(wrong)
 	}
 }

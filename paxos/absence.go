@@ -16,7 +16,7 @@ func (t *tracker) setAbsenceRoom(bytes int) { t.absenceRoom = bytes }
 
 // missedAfter returns the op after which the log is kept for other members, and the room for that.
 // Half of a usual log before their claims stays, too: after a restart, a member asks for all that
-// it does not know to be chosen, and a power cut takes its newest entries.
+// it does not know to be chosen, and a power loss takes its newest entries.
 func (t *tracker) missedAfter(known *claims, log *oplog) (op Op, room int) {
 	op = log.delivered
 	if t.archive != nil {

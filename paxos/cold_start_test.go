@@ -76,8 +76,8 @@ func (e *explorer) passBusy(d Duration) {
 	}
 }
 
-// After a power cut, two replicas do not reach each other, and both reach the third one. So each of
-// them decides to go on without the other. Only one of the decisions may succeed.
+// After a power loss, two replicas do not reach each other, and both reach the third one. So each
+// of them decides to go on without the other. Only one of the decisions may succeed.
 func TestSlowTwoColdStartsAtOnce(t *testing.T) {
 	for seed := range int64(60) {
 		if wrong := startColdTwice(seed); wrong != "" {

@@ -16,7 +16,7 @@ import (
 // replicas. No group forms before all replicas follow the same decision, so two decisions at the
 // same time do no harm.
 //
-// After a power cut, up to f replicas may be missing. The decision then names them, and the group
+// After a power loss, up to f replicas may be missing. The decision then names them, and the group
 // forms without them; see decision.go for why that loses nothing more. Two such decisions can have
 // different participants. Any two sets of participants have a replica in common, and what holds for
 // all of them holds for that one: as soon as it is Formed, it follows another decision only if a

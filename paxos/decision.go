@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// The decision that a group which is lost begins again, by an operator or after a power cut, and
+// The decision that a group which is lost begins again, by an operator or after a power loss, and
 // how replicas follow it. copies.go explains why it is safe.
 
 // ErrNotLost is returned if the loss of a group cannot be accepted, because it is not certain that

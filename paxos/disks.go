@@ -5,7 +5,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// The disk op is the highest op that f+1 disks hold in the leader's view. No power cut takes it: a
+// The disk op is the highest op that f+1 disks hold in the leader's view. No power loss takes it: a
 // cold start needs f+1 undamaged copies, and one of them is from those disks. The owner of a leader
 // waits for the disk op before it promises something to another group.
 //

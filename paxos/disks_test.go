@@ -287,7 +287,7 @@ func startColdEmptied() string {
 	return ""
 }
 
-// All journals are deleted. After another power cut the new ones look as if they were the first.
+// All journals are deleted. After another power loss the new ones look as if they were the first.
 func startColdWithNewJournals() string {
 	g := onDisks(3)
 	g.restart(func() {

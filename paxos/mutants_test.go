@@ -87,7 +87,7 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// Rules of journals. Only random kills and power cuts find the bugs.
+// Rules of journals. Only random kills and power losses find the bugs.
 func TestMutantJournals(t *testing.T) {
 	for _, name := range []string{
 		"incomplete-votes", "leader-resumes", "leader-counts-unsynced", "unsynced-claims", "claims-before-entering",

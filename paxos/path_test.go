@@ -55,7 +55,7 @@ func TestBatchesFitThePath(t *testing.T) {
 	}
 }
 
-func TestOnlyCommandsThatNeedPiecesShareATrain(t *testing.T) {
+func TestOnlyCommandsThatNeedPiecesShareAGSOBatch(t *testing.T) {
 	c := newLiving(t, 3).hosts[0].core
 	for _, s := range []struct {
 		size, want int

@@ -44,8 +44,8 @@ type Presence struct {
 	Copy CopyProgress
 	// Outrun: this replica leads, and one that copies its state is too slow for the writes.
 	Outrun bool
-	// Sick has a leader's verdict about each member, itself included.
-	Sick [wire.MaxReplicas]fitness.Verdict
+	// Degraded has a leader's verdict about each member, itself included.
+	Degraded [wire.MaxReplicas]fitness.Verdict
 	// CutOff: this follower hears nothing from Leader, and others do. Unheard: it hears Leader,
 	// which gets none of its answers.
 	CutOff, Unheard bool
@@ -182,7 +182,7 @@ func (c *Core) Presence() Presence {
 	}
 	for _, r := range c.members.all() {
 		if c.serving() {
-			out.Sick[r] = c.fitness.Verdict(c.now, r)
+			out.Degraded[r] = c.fitness.Verdict(c.now, r)
 		}
 	}
 	if c.serving() {

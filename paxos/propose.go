@@ -28,10 +28,10 @@ const (
 	// largeBatchBytes bounds an entry with several large commands. A follower receives it in one
 	// piece, and it stays in the processor's cache from one copy to the next.
 	largeBatchBytes = 128<<10 - wire.HeaderSize
-	// trainBatchBytes bounds an entry that travels in pieces. No command of up to packetBytes
+	// gsoBatchBytes bounds an entry that travels in pieces. No command of up to packetBytes
 	// needs them on a network with the usual MTU.
-	trainBatchBytes = instantBytes - wire.MaxEncryptionBytes
-	packetBytes     = 1400 - wire.HeaderSize
+	gsoBatchBytes = instantBytes - wire.MaxEncryptionBytes
+	packetBytes   = 1400 - wire.HeaderSize
 )
 
 // serving reports whether clients may be served: this replica leads, is not silent, a majority
@@ -93,15 +93,15 @@ func (c *Core) proposeQueued() {
 }
 
 // cut returns how many of the commands fill the next batch, and an upper bound of its size in
-// bytes. A batch that begins with a command too large for a packet travels as a train or by TCP
+// bytes. A batch that begins with a command too large for a packet travels as a GSO batch or by TCP
 // in any case, so it takes more commands. Other batches fit one packet, because native XDP gets
-// each packet alone, and could not acknowledge a train.
+// each packet alone, and could not acknowledge a GSO batch.
 func (c *Core) cut(commands [][]byte) (n, size int) {
 	limit := c.batchBytes()
 	if len(commands[0]) > max(limit, instantBytes) {
 		limit = max(limit, largeBatchBytes)
 	} else if len(commands[0]) > max(limit, packetBytes) {
-		limit = max(limit, trainBatchBytes)
+		limit = max(limit, gsoBatchBytes)
 	}
 	return fit(commands, limit, c.cfg.Limits.BatchCommands)
 }

@@ -62,7 +62,7 @@ func (c *Core) unready(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), c.isReady)
 }
 
-// leadChange lets a leader change the members, or hand over, as the directory wants it. A sick
+// leadChange lets a leader change the members, or hand over, as the directory wants it. A degraded
 // leader hands over first.
 func (c *Core) leadChange() {
 	d := c.cfg.Metadata
@@ -70,14 +70,14 @@ func (c *Core) leadChange() {
 		idle := c.lead.queue.len() == 0 && c.log.delivered == c.log.last() && c.reads.idle() && len(c.out.Confirmed) == 0
 		return c.pause.drained(c.now, c.lastNormal, idle, c.RoundTrip(), &c.cfg.Timing)
 	}
-	fitter, sick := c.fitness.Successor(c.now, func(r ReplicaID) bool { return c.present(r) && c.presence.behindSince[r] == 0 })
+	fitter, degraded := c.fitness.Successor(c.now, func(r ReplicaID) bool { return c.present(r) && c.presence.behindSince[r] == 0 })
 	switch {
 	case c.lead.sealed != nil && c.leads() && !c.lead.silent:
 		c.leadSealed(c.lead.sealed)
 		return
 	case !c.serving():
 		return
-	case sick:
+	case degraded:
 		if drained() {
 			c.fitness.Resign(c.now)
 			c.handOver(fitter)

@@ -8,8 +8,8 @@ import (
 	"github.com/anodekv/anode/internal/test/mutant"
 )
 
-func TestMutantSick(t *testing.T) {
-	for name, play := range sickScenarios {
+func TestMutantDegraded(t *testing.T) {
+	for name, play := range degradedScenarios {
 		mutant.Catch(t, name, "a sick member in paxos", func() string { return play(threeNamed()) })
 	}
 }

@@ -27,8 +27,8 @@ func (g *group) ledBy(r int, v View) string {
 	return ""
 }
 
-// sickScenarios have the names of the mutants that they find.
-var sickScenarios = map[string]func(*group) string{
+// degradedScenarios have the names of the mutants that they find.
+var degradedScenarios = map[string]func(*group) string{
 	"sick-leader-stays": func(g *group) string {
 		g.limp()
 		return g.ledBy(1, 1)
@@ -132,8 +132,8 @@ func threeNamed() *group {
 	return g
 }
 
-func TestSickMembers(t *testing.T) {
-	for name, play := range sickScenarios {
+func TestDegradedMembers(t *testing.T) {
+	for name, play := range degradedScenarios {
 		if wrong := play(threeNamed()); wrong != "" {
 			t.Errorf("%s: %s", name, wrong)
 		}

@@ -183,7 +183,7 @@ func (v *Value) fields(c coder.Coder) []byte {
 }
 
 func (r *ReadReply) fields(c coder.Coder) []byte {
-	optional := c.StructWithOptional(6, r.Granted, len(r.Stable) > 0, len(r.Terms) > 0, r.Tentative != 0, len(r.Cache) > 0)
+	optional := c.StructWithOptional(6, r.Granted, len(r.Stable) > 0, len(r.Terms) > 0, r.Uncommitted != 0, len(r.Cache) > 0)
 	coder.Uint(&c, &r.Nonce)
 	coder.List(&c, &r.Values, (*Value).fields)
 	coder.Uint(&c, &r.Applied)
@@ -200,7 +200,7 @@ func (r *ReadReply) fields(c coder.Coder) []byte {
 		c.Bytes(&r.Terms)
 	}
 	if optional > 3 {
-		coder.Uint(&c, &r.Tentative)
+		coder.Uint(&c, &r.Uncommitted)
 	}
 	if optional > 4 {
 		c.Bytes(&r.Cache)

@@ -87,8 +87,8 @@ type ReadReply struct {
 	// Terms say which followers can confirm the leader's answers, and whether they still have to
 	// confirm this one. A client that never sets Asks can ignore them.
 	Terms []byte
-	// Tentative has the bit 1<<i if value i is only announced. It has no position.
-	Tentative uint64
+	// Uncommitted has the bit 1<<i if value i is only announced. It has no position.
+	Uncommitted uint64
 	// Cache offers the answers of the leader's kernel to a client that has asked for them.
 	Cache []byte
 }

@@ -10,7 +10,7 @@ import (
 // original packet.
 func (m *Machine) Egress(packet []byte) [][]byte {
 	d, reason := parsePacket(packet)
-	d.openTrain()
+	d.openGSOBatch()
 	if reason != ReasonNone || d.flags&^(silent|encrypted) != broadcast {
 		return [][]byte{packet}
 	}
@@ -70,8 +70,8 @@ func (s *Slot) spread(packet []byte, offset int, c *Config) (out [][]byte) {
 }
 
 // headedFor returns the packet addressed to a member, with the broadcast flag clear. Checksums are
-// updated by the difference, so a wrong one stays wrong and a missing one stays missing. A train
-// has only the sum of its pseudo header there.
+// updated by the difference, so a wrong one stays wrong and a missing one stays missing. A GSO
+// batch has only the sum of its pseudo header there.
 func headedFor(packet []byte, offset int, to wire.Addr, hardware Hardware) []byte {
 	p, l := slices.Clone(packet), layoutOf(packet)
 	var d differences

@@ -67,7 +67,7 @@ func (s *Slot) probed(d *datagram) (Reason, []byte) {
 	return s.confirm(d, w, c)
 }
 
-// isTest reports whether an Accept tests the replies to trains.
+// isTest reports whether an Accept tests the replies to GSO batches.
 func (d *datagram) isTest() bool { return d.offset > 0 && d.Op == 0 && d.Chosen>>63 != 0 }
 
 // confirm returns a read-index reply for a frame that has passed all checks.

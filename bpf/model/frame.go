@@ -24,7 +24,7 @@ type datagram struct {
 	// frame is the payload, which has at least a header.
 	frame []byte
 	header
-	// offset is that of the frame's header in the payload of a train.
+	// offset is that of the frame's header in the payload of a GSO batch.
 	offset int
 }
 
@@ -80,7 +80,7 @@ func (m *Machine) Datagram(from, to wire.Addr, payload []byte) (v Verdict, answe
 		return Pass, nil
 	}
 	d.header = parseHeader(payload)
-	d.openTrain()
+	d.openGSOBatch()
 	if s := m.find(Key{to, d.Shard}); s != nil {
 		d.hardware = s.hardwareFor(&d)
 	}

@@ -22,7 +22,7 @@ func (m *Machine) Ingress(packet []byte) (Verdict, []byte) {
 		m.Elsewhere[reason]++
 		return Pass, nil
 	}
-	d.openTrain()
+	d.openGSOBatch()
 	v, answer := m.handle(&d)
 	if answer == nil {
 		return v, nil

@@ -7,12 +7,12 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// maxPieces bounds the pieces of a train.
+// maxPieces bounds the pieces of a GSO batch.
 const maxPieces = 16
 
-// openTrain replaces the payload by an Accept, if it consists of exactly the pieces of one, in
+// openGSOBatch replaces the payload by an Accept, if it consists of exactly the pieces of one, in
 // their order. The Accept still needs all its checks. See bpf/src/train.h.
-func (d *datagram) openTrain() {
+func (d *datagram) openGSOBatch() {
 	size, count, each := uint64(d.View), uint64(d.Chosen), uint64(d.length)
 	if d.kind != uint8(wire.KindPiece) || !d.exact || count < 2 || count > maxPieces || size > wire.HeaderSize+MaxEntry ||
 		each < wire.HeaderSize || each != (size+count-1)/count || uint64(len(d.frame)) != size+count*wire.HeaderSize {

@@ -152,7 +152,7 @@ func passes(err error) bool {
 		errors.Is(err, client.ErrConflict)
 }
 
-// renew lets a transaction renew the place, and fail if that is gone. A power cut can take a grant
+// renew lets a transaction renew the place, and fail if that is gone. A power loss can take a grant
 // and leave the place, so an owner looks at both.
 func (p *place) renew(ctx context.Context, tx *client.Txn) error {
 	if !p.owns.Load() {

@@ -84,7 +84,7 @@ func (s *usersServer) change(name string, edit func(*rights.Record)) (password s
 	r := s.records.Get(login.IDOf(secret))
 	if r == nil {
 		credential := login.NewCredential(secret)
-		r = new(credential.Record(name, rights.Rights{}))
+		r = new(credential.Record(name, rights.Permissions{}))
 	}
 	next := *r
 	next.Version++
@@ -93,10 +93,10 @@ func (s *usersServer) change(name string, edit func(*rights.Record)) (password s
 	return hex.EncodeToString(secret[:])
 }
 
-// grant sets the rights of a user, lets the server read them, and returns the password.
-func (s *usersServer) grant(name string, to rights.Rights) (password string) {
+// grant sets the permissions of a user, lets the server read them, and returns the password.
+func (s *usersServer) grant(name string, to rights.Permissions) (password string) {
 	defer s.update()
-	return s.change(name, func(r *rights.Record) { r.Rights = to })
+	return s.change(name, func(r *rights.Record) { r.Permissions = to })
 }
 
 func (s *usersServer) update() { _ = s.updateUsers(s.ctx) }
@@ -163,8 +163,8 @@ var twoPasswords = Config{Password: "secret", AlsoPassword: "former"}
 // The name of a scenario is that of the mutant that it catches.
 var loginScenarios = map[string]func(s *usersServer){
 	"redis-any-name-counts": func(s *usersServer) {
-		ann := s.change("ann", func(r *rights.Record) { r.Rights = annsRights })
-		s.grant("Bob", annsRights)
+		ann := s.change("ann", func(r *rights.Record) { r.Permissions = annsPermissions })
+		s.grant("Bob", annsPermissions)
 		s.dial().do("AUTH Bob "+ann, "WRONGPASS ...", "AUTH "+ann, "WRONGPASS ...", "GET w/a", "NOAUTH ...")
 		s.dial().do("AUTH ann secret", "WRONGPASS ...", "AUTH default ", "WRONGPASS ...", "AUTH former", "OK")
 		c := s.dial()
@@ -187,9 +187,9 @@ var loginScenarios = map[string]func(s *usersServer){
 		s.expectLog(`audit=login-failed user=ann`, `why="the credential is revoked"`)
 	},
 	"redis-revoked-stays": func(s *usersServer) {
-		password := s.grant("ann", annsRights)
+		password := s.grant("ann", annsPermissions)
 		idle, blocked, subscribed := s.logIn("ann", password), s.logIn("ann", password), s.logIn("ann", password)
-		bob := s.logIn("bob", s.grant("bob", annsRights))
+		bob := s.logIn("bob", s.grant("bob", annsPermissions))
 		subscribed.do("SUBSCRIBE w/c", "[subscribe w/c 1]")
 		blocked.send("PING", "BLPOP w/q 0")
 		blocked.expect("PONG")
@@ -201,7 +201,7 @@ var loginScenarios = map[string]func(s *usersServer){
 		bob.do("RPUSH w/q job", "1", "LLEN w/q", "1")
 	},
 	"redis-rights-last-for-ever": func(s *usersServer) {
-		password := s.grant("ann", annsRights)
+		password := s.grant("ann", annsPermissions)
 		ann, root := s.logIn("ann", password), s.logIn("default", "secret")
 		s.mu.Lock()
 		s.outage = client.ErrUnavailable
@@ -256,7 +256,7 @@ var loginScenarios = map[string]func(s *usersServer){
 		(&testClient{ours, s.t, bufio.NewReader(ours)}).expect("closed")
 	},
 	"redis-denial-unlogged": func(s *usersServer) {
-		ann := s.logIn("ann", s.grant("ann", annsRights))
+		ann := s.logIn("ann", s.grant("ann", annsPermissions))
 		ann.all("GET x\n\x1b[2J\xff"+strings.Repeat("k", 100), "PUBLISH x m", "FLUSHALL", "EVAL redis.log(3,'a\\n\\27b') 0")
 		s.expectLog("audit=denied user=ann", `request=get key=x\n\x1b[2J\xffkkk`, "request=flushall", `user=ann text="a\n\x1bb"`,
 			"not \x1b", "not \xff", "not "+strings.Repeat("k", 65))
@@ -305,12 +305,12 @@ func TestGuessesSlowDownTheirHost(t *testing.T) {
 	}
 }
 
-func TestAServerWarnsIfRightsDoNotBind(t *testing.T) {
+func TestAServerWarnsIfPermissionsDoNotBind(t *testing.T) {
 	const warning = "default needs no password"
 	for password, want := range map[string]string{"": warning, "secret": "not " + warning} {
 		s := startWithUsers(t, Config{Password: password})
 		s.expectLog("not " + warning)
-		s.logIn("ann", s.grant("ann", annsRights))
+		s.logIn("ann", s.grant("ann", annsPermissions))
 		s.expectLog(want)
 	}
 }

@@ -166,7 +166,7 @@ func (o *trackingOptions) mergePrefixes(c *conn) string {
 func (c *conn) register(o trackingOptions) {
 	k, t := &c.tracker, &c.s.tracking
 	if !k.on {
-		k.conn, k.names, k.rights = c, map[string]bool{}, c.user.Load().Rights()
+		k.conn, k.names, k.permissions = c, map[string]bool{}, c.user.Load().Permissions()
 	}
 	k.trackingOptions, k.broken, t.trackers[k] = o, false, true
 	if o.broadcast {

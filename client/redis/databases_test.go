@@ -50,9 +50,11 @@ func TestWatchAndBlockingKnowTheirDatabase(t *testing.T) {
 	c.expect("[q second]")
 }
 
-func TestRightsHoldInEachDatabase(t *testing.T) { rightsScenario(rightsInDatabases).run(t) }
+func TestPermissionsHoldInEachDatabase(t *testing.T) {
+	permissionScenario(permissionsInDatabases).run(t)
+}
 
-func rightsInDatabases(_ *usersServer, root, ann *testClient) {
+func permissionsInDatabases(_ *usersServer, root, ann *testClient) {
 	root.do("SELECT 5", "OK", "MSET a 1 r/1 1 x/1 1 x/{t} 1 x/{t}2 1", "OK")
 	ann.do("SELECT 5", "OK", "GET r/1", "1", "GET x/1", noRead+"x/1' key", "SET r/1 2", noWrite+"r/1' key",
 		"KEYS *", "[r/1]", "KEYS x/{t}*", "[]", "SCAN 0 COUNT 1", "[0 [r/1]]", "SCAN 0 MATCH x/{t}* COUNT 1", "[0 []]",

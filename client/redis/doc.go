@@ -53,10 +53,10 @@ package redis
 // A counter of keys in the cluster would be a conflict of all writers. So INFO lets the shards
 // count, and keeps the result for longer the more it has cost (keycount.go).
 //
-// Rights. Arguments are also checked on arrival, so that EXEC aborts as in Redis. A denial fails
-// one command, and leaves its batch alone. Each pub/sub message is checked by its channel, and a
-// keyspace event by its key, or patterns and old subscriptions would leak. Rights end if no shard
-// confirms them (users.go), because a server that is cut off would never see a revocation.
+// Permissions. Arguments are also checked on arrival, so that EXEC aborts as in Redis. A denial
+// fails one command, and leaves its batch alone. Each pub/sub message is checked by its channel,
+// and a keyspace event by its key, or patterns and old subscriptions would leak. Permissions end if
+// no shard confirms them (users.go), because a server that is cut off would never see a revocation.
 //
 // Batches. The SDK merges transactions, too, but that replaces no batching here (batch.go):
 //

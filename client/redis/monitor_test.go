@@ -140,16 +140,16 @@ func TestRecordingAllocatesNothing(t *testing.T) {
 }
 
 func init() {
-	rightsScenarios["redis-monitor-outlives-right"] = func(s *usersServer, root, ann *testClient) {
+	permissionScenarios["redis-monitor-outlives-right"] = func(s *usersServer, root, ann *testClient) {
 		s.grant("ann", rights.All)
 		ann.do("MONITOR", "OK")
 		root.do("GET x/a", "nil")
 		ann.expectShown("[0] GET x/a")
-		s.grant("ann", annsRights)
+		s.grant("ann", annsPermissions)
 		root.do("GET x/secret", "nil")
 		ann.expect("closed")
 	}
-	rightsScenarios["redis-password-shown"] = func(s *usersServer, root, _ *testClient) {
+	permissionScenarios["redis-password-shown"] = func(s *usersServer, root, _ *testClient) {
 		m := s.dial()
 		root.do("CONFIG SET slowlog-log-slower-than 0", "OK")
 		m.do("MONITOR", "OK")
@@ -161,10 +161,10 @@ func init() {
 			s.t.Fatal(log)
 		}
 	}
-	rightsScenarios["redis-keys-counted-for-all"] = func(s *usersServer, root, ann *testClient) {
+	permissionScenarios["redis-keys-counted-for-all"] = func(s *usersServer, root, ann *testClient) {
 		root.do("SET x/a 1", "OK", "INFO keyspace", "# Keyspace\r\ndb0:keys=1,...")
 		ann.do("INFO keyspace", "# Keyspace\r\n")
-		s.grant("ann", rights.Rights{Read: []string{""}})
+		s.grant("ann", rights.Permissions{Read: []string{""}})
 		ann.do("INFO keyspace", "# Keyspace\r\ndb0:keys=1,...")
 	}
 }

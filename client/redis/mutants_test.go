@@ -45,7 +45,7 @@ func TestMutants(t *testing.T) {
 	patience = 3 * time.Second // some are noticed by waiting in vain
 	defer func(before time.Duration) { soon = before }(soon)
 	soon = patience
-	for name, play := range rightsScenarios {
+	for name, play := range permissionScenarios {
 		catch(t, name, play.run)
 	}
 	for _, name := range []string{"strict-add-lenient", "strict-append-to-root", "unread-key-used", "steps-overflow"} {

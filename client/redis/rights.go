@@ -23,8 +23,8 @@ var forEverybody = map[string][]string{
 	"slowlog":  {},
 }
 
-// denial returns the error for a user who may not run a call, or "". Rights can change while a call
-// waits, so its keys are checked again when it reads and writes them.
+// denial returns the error for a user who may not run a call, or "". Permissions can change while a
+// call waits, so its keys are checked again when it reads and writes them.
 func (cl *call) denial(u *acl.User) string {
 	switch {
 	case !u.Limited():

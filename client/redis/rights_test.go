@@ -16,8 +16,9 @@ import (
 	"github.com/anodekv/anode/internal/access/rights"
 )
 
-// annsRights are those of the user "ann" in these tests. Keys that begin with "x/" are foreign.
-var annsRights = rights.Rights{Write: []string{"w/"}, Read: []string{"r/"}}
+// annsPermissions are those of the user "ann" in these tests. Keys that begin with "x/" are
+// foreign.
+var annsPermissions = rights.Permissions{Write: []string{"w/"}, Read: []string{"r/"}}
 
 const (
 	noRead  = "NOPERM User ann has no permissions to read the '"
@@ -25,13 +26,13 @@ const (
 	noRun   = "NOPERM User ann has no permissions to run the '"
 )
 
-// rightsRow is a line of testdata/rights.txt for one command.
-type rightsRow struct {
+// permissionRow is a line of testdata/rights.txt for one command.
+type permissionRow struct {
 	words    []string
 	needsAll bool
 }
 
-func readRightsRows(t testing.TB) (rows []rightsRow) {
+func readPermissionRows(t testing.TB) (rows []permissionRow) {
 	text, err := os.ReadFile("testdata/rights.txt")
 	if err != nil {
 		t.Fatal(err)
@@ -40,12 +41,12 @@ func readRightsRows(t testing.TB) (rows []rightsRow) {
 		line, needsAll := strings.CutSuffix(strings.TrimSpace(line), " !")
 		if words := strings.Fields(line); len(words) > 0 && words[0] != "#" {
 			for name := range strings.SplitSeq(words[0], "|") {
-				rows = append(rows, rightsRow{append([]string{name}, words[1:]...), needsAll})
+				rows = append(rows, permissionRow{append([]string{name}, words[1:]...), needsAll})
 			}
 		}
 	}
 	for _, name := range commandNames() {
-		if !slices.ContainsFunc(rows, func(r rightsRow) bool { return r.words[0] == name }) {
+		if !slices.ContainsFunc(rows, func(r permissionRow) bool { return r.words[0] == name }) {
 			t.Fatalf("testdata/rights.txt lacks %s", name)
 		}
 	}
@@ -55,8 +56,8 @@ func readRightsRows(t testing.TB) (rows []rightsRow) {
 func isKey(word string) bool { return len(word) == 2 && (word[0] == 'R' || word[0] == 'W') }
 
 // with returns the command with a prefix for the key at one place, and that key. The other keys
-// get the least rights that they need.
-func (r rightsRow) with(place int, prefix string) (line, key string) {
+// get the least permissions that they need.
+func (r permissionRow) with(place int, prefix string) (line, key string) {
 	words := slices.Clone(r.words)
 	for i, word := range words {
 		if i == place {
@@ -88,9 +89,9 @@ func (c *testClient) all(commands ...string) (replies string) {
 	return replies
 }
 
-func TestRightsOfEveryCommand(t *testing.T) {
+func TestPermissionsOfEveryCommand(t *testing.T) {
 	s := startWithUsers(t, Config{})
-	password := s.grant("ann", annsRights)
+	password := s.grant("ann", annsPermissions)
 	root, ann := s.dial(), s.logIn("ann", password)
 	fill(root, "r/")
 	fill(root, "x/")
@@ -104,11 +105,11 @@ func TestRightsOfEveryCommand(t *testing.T) {
 		"MULTI before a loss of rights": func(c *testClient, line string) string {
 			s.grant("ann", rights.All)
 			c.do("MULTI", "OK", line, "QUEUED")
-			s.grant("ann", annsRights)
+			s.grant("ann", annsPermissions)
 			return c.all("EXEC")
 		},
 	}
-	for _, row := range readRightsRows(t) {
+	for _, row := range readPermissionRows(t) {
 		if i := slices.Index(row.words, "SHA"); i > 0 {
 			row.words[i] = ann.ask("SCRIPT LOAD return(redis.call('get',KEYS[1]))")
 		}
@@ -138,7 +139,8 @@ func TestRightsOfEveryCommand(t *testing.T) {
 					return strings.Contains(reply, noRead+key+"' ") || strings.Contains(reply, noWrite+key+"' ")
 				}
 				check(c, line, denied)
-				// After a loss of rights it may succeed if it changes nothing. WATCH checks that.
+				// After a loss of permissions it may succeed if it changes nothing. WATCH checks
+				// that.
 				if line, key = row.with(i, "r/"); word[0] == 'W' {
 					check(c, line, func(reply string) bool { return denied(reply) || strings.HasSuffix(way, "rights") })
 				}
@@ -161,17 +163,17 @@ func TestRightsOfEveryCommand(t *testing.T) {
 	}
 }
 
-// A rightsScenario gets a server, a client of "default" and one of "ann". Its name is that of the
-// mutant that it catches.
-type rightsScenario func(s *usersServer, root, ann *testClient)
+// A permissionScenario gets a server, a client of "default" and one of "ann". Its name is that of
+// the mutant that it catches.
+type permissionScenario func(s *usersServer, root, ann *testClient)
 
-func (play rightsScenario) run(t testing.TB) {
+func (play permissionScenario) run(t testing.TB) {
 	s := startWithUsers(t, Config{})
-	play(s, s.dial(), s.logIn("ann", s.grant("ann", annsRights)))
+	play(s, s.dial(), s.logIn("ann", s.grant("ann", annsPermissions)))
 }
 
-func TestRights(t *testing.T) {
-	for name, play := range rightsScenarios {
+func TestPermissions(t *testing.T) {
+	for name, play := range permissionScenarios {
 		t.Run(name, func(t *testing.T) { play.run(t) })
 	}
 }
@@ -188,7 +190,7 @@ func forge(s *usersServer, root *testClient) {
 	}
 }
 
-var rightsScenarios = map[string]rightsScenario{
+var permissionScenarios = map[string]permissionScenario{
 	"redis-read-unchecked": func(_ *usersServer, root, ann *testClient) {
 		root.do("MSET x/a 1 r/a 2", "OK", "HSET x/ha f 3", "1")
 		ann.do("RPUSH w/l a", "1", "SORT w/l BY r/* GET r/*", "[2]", "SORT w/l BY x/*", noRead+"x/a' key",
@@ -198,7 +200,7 @@ var rightsScenarios = map[string]rightsScenario{
 		ann.send("PING", "BLPOP w/q 0")
 		ann.expect("PONG")
 		other := s.block("BLPOP w/q 0")
-		s.grant("ann", rights.Rights{Read: []string{"w/"}})
+		s.grant("ann", rights.Permissions{Read: []string{"w/"}})
 		root.do("RPUSH w/q job", "1")
 		ann.expect(noWrite + "w/q' key")
 		other.expect("[w/q job]")
@@ -207,7 +209,7 @@ var rightsScenarios = map[string]rightsScenario{
 		s.contended.add(stepKeys{"w/n": true})
 		ann.do("MULTI", "OK", "INCR w/n", "QUEUED", "GET r/a", "QUEUED")
 		resume := s.pause("get", ann, "EXEC")
-		s.grant("ann", rights.Rights{Read: []string{""}})
+		s.grant("ann", rights.Permissions{Read: []string{""}})
 		resume()
 		ann.expect("[" + noWrite + "w/n' key nil]")
 		root.do("EXISTS w/n", "0")
@@ -215,7 +217,7 @@ var rightsScenarios = map[string]rightsScenario{
 	"redis-group-unchecked": func(s *usersServer, root, ann *testClient) {
 		root.all("XADD w/s 1-1 a b", "XGROUP CREATE w/s g 0")
 		ann.do("MULTI", "OK", "XREADGROUP GROUP g c STREAMS w/s >", "QUEUED")
-		s.grant("ann", rights.Rights{Read: []string{"w/"}})
+		s.grant("ann", rights.Permissions{Read: []string{"w/"}})
 		ann.do("EXEC", "["+noWrite+"w/s' key]")
 	},
 	"redis-denial-is-late": func(_ *usersServer, root, ann *testClient) {
@@ -229,7 +231,7 @@ var rightsScenarios = map[string]rightsScenario{
 		root.do("EXISTS x/a", "0", "EVALSHA "+sha+" 0", "OK")
 	},
 	"redis-batch-has-one-user": func(s *usersServer, root, _ *testClient) {
-		ann := acl.New(audit.Who{User: "ann"}, annsRights, &s.denials)
+		ann := acl.New(audit.Who{User: "ann"}, annsPermissions, &s.denials)
 		var batch []*request
 		for i, u := range []*acl.User{nil, ann, nil} {
 			cl, _ := newCall([][]byte{[]byte("incr"), []byte("x/n")})
@@ -243,7 +245,7 @@ var rightsScenarios = map[string]rightsScenario{
 		root.do("GET x/n", "2")
 	},
 	"redis-error-names-any-key": func(s *usersServer, _, _ *testClient) {
-		mine, theirs := &request{w: new(resp.Writer), user: acl.New(audit.Who{}, annsRights, nil)}, &request{w: new(resp.Writer)}
+		mine, theirs := &request{w: new(resp.Writer), user: acl.New(audit.Who{}, annsPermissions, nil)}, &request{w: new(resp.Writer)}
 		fail([]*request{mine, theirs}, &client.Error{Op: "commit", Key: "x/secret", Kind: client.ErrConflict})
 		if a, b := string(mine.w.Buf), string(theirs.w.Buf); strings.Contains(a, "secret") || !strings.HasPrefix(a, "-UNAVAILABLE") || !strings.Contains(b, "secret") {
 			s.t.Fatalf("%q and %q", a, b)
@@ -251,20 +253,20 @@ var rightsScenarios = map[string]rightsScenario{
 	},
 	"redis-watch-outlives-right": func(s *usersServer, _, ann *testClient) {
 		ann.do("WATCH x/a", noRead+"x/a' key", "MULTI", "OK", "EXEC", "EXECABORT ...", "WATCH r/a", "OK", "MULTI", "OK")
-		s.grant("ann", rights.Rights{Write: []string{"w/"}})
+		s.grant("ann", rights.Permissions{Write: []string{"w/"}})
 		ann.do("EXEC", "EXECABORT Transaction discarded because of: "+noRead+"r/a' key")
 	},
 	"redis-exec-keeps-rights": func(s *usersServer, root, ann *testClient) {
-		s.grant("ann", rights.Rights{Write: []string{""}})
+		s.grant("ann", rights.Permissions{Write: []string{""}})
 		ann.do("DBSIZE", "0", "MULTI", "OK", "CLIENT KILL USER default", "QUEUED")
-		s.grant("ann", annsRights)
+		s.grant("ann", annsPermissions)
 		ann.do("EXEC", "["+noRun+"client|kill...")
 		root.do("PING", "PONG")
 	},
 	"redis-flush-unchecked": func(s *usersServer, _, ann *testClient) {
 		s.grant("ann", rights.All)
 		ann.do("SET w/a 1", "OK", "MULTI", "OK", "FLUSHALL", "QUEUED")
-		s.grant("ann", annsRights)
+		s.grant("ann", annsPermissions)
 		ann.do("EXEC", "["+noRun+"flushall...")
 	},
 	"redis-any-root-counts": func(s *usersServer, root, ann *testClient) {
@@ -283,7 +285,7 @@ var rightsScenarios = map[string]rightsScenario{
 	},
 	"redis-scan-unfiltered": func(s *usersServer, root, ann *testClient) {
 		root.do("MSET a 1 r/1 1 r/2 1 s 1 w/1 1 w/2/a 1 x/1 1 \x00 1", "OK")
-		s.grant("ann", rights.Rights{Write: []string{"w/2", "w/"}, Read: []string{"w/", "r/"}})
+		s.grant("ann", rights.Permissions{Write: []string{"w/2", "w/"}, Read: []string{"w/", "r/"}})
 		ann.do("KEYS *", "[r/1 r/2 w/1 w/2/a]", "KEYS w/2*", "[w/2/a]", "KEYS r*", "[r/1 r/2]", "KEYS x*", "[]", "KEYS \x00*", "[]",
 			"EVAL return(redis.call('keys','?/1')) 0", "[r/1 w/1]")
 		cursor, keys, _ := strings.Cut(ann.ask("SCAN 0 COUNT 3")[1:], " ")
@@ -294,12 +296,12 @@ var rightsScenarios = map[string]rightsScenario{
 	},
 	"redis-message-unchecked": func(s *usersServer, root, ann *testClient) {
 		ann.do("PSUBSCRIBE x*", noRead+"x*' channel", "PSUBSCRIBE *", "[psubscribe * 1]", "SUBSCRIBE w/c", "[subscribe w/c 2]")
-		s.grant("ann", rights.Rights{Read: []string{"r/"}})
+		s.grant("ann", rights.Permissions{Read: []string{"r/"}})
 		root.all("PUBLISH x/c foreign", "PUBLISH w/c lost", "PUBLISH r/c mine")
 		ann.expect("[pmessage * r/c mine]")
 	},
 	"redis-event-by-channel": func(s *usersServer, root, ann *testClient) {
-		s.grant("ann", rights.Rights{Read: []string{"r/", "__key"}})
+		s.grant("ann", rights.Permissions{Read: []string{"r/", "__key"}})
 		root.do("CONFIG SET notify-keyspace-events KEA", "OK")
 		ann.do("PSUBSCRIBE __key*", "[psubscribe __key* 1]")
 		root.do("SET x/{a} 1", "OK", "SET r/{a} 1", "OK")
@@ -317,14 +319,14 @@ var rightsScenarios = map[string]rightsScenario{
 	},
 	"redis-publish-unchecked": func(s *usersServer, _, ann *testClient) {
 		ann.do("MULTI", "OK", "PUBLISH w/c m", "QUEUED")
-		s.grant("ann", rights.Rights{Read: []string{""}})
+		s.grant("ann", rights.Permissions{Read: []string{""}})
 		ann.do("EXEC", "["+noWrite+"w/c' channel]")
 	},
 }
 
 // The position of RANDOMKEY is shared, so it can be before, among or after the keys of a user.
 func TestRandomKeyOfAUser(t *testing.T) {
-	rightsScenario(func(_ *usersServer, root, ann *testClient) {
+	permissionScenario(func(_ *usersServer, root, ann *testClient) {
 		line := "MSET"
 		for i := range 200 {
 			line += fmt.Sprintf(" a/%d 1 s/%[1]d 1 x/%[1]d 1", i)
@@ -342,7 +344,7 @@ func TestRandomKeyOfAUser(t *testing.T) {
 func TestErrorsHideTheKeysOfOthers(t *testing.T) {
 	err := &client.Error{Op: "update", Key: "tax/1", Kind: client.ErrUnavailable, Cause: fmt.Errorf("silent, after a %w on %q", client.ErrConflict, "tax/2")}
 	for prefix, shown := range map[string]int{"bill/": 0, "": 2} {
-		reply := errorReply(errorFor(acl.New(audit.Who{}, rights.Rights{Read: []string{prefix}}, nil), err))
+		reply := errorReply(errorFor(acl.New(audit.Who{}, rights.Permissions{Read: []string{prefix}}, nil), err))
 		if strings.Count(reply, "tax/") != shown || !strings.HasPrefix(reply, "UNAVAILABLE") {
 			t.Errorf("a reader of %q gets %s", prefix, reply)
 		}

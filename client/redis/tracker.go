@@ -23,9 +23,9 @@ type tracker struct {
 	conn *conn
 	trackingOptions
 	names map[string]bool // its keys in the table
-	// rights are those since the client has last emptied its cache because of new ones.
-	rights *rights.Rights
-	broken bool // the client of redirect has gone
+	// permissions are those since the client has last emptied its cache because of new ones.
+	permissions *rights.Permissions
+	broken      bool // the client of redirect has gone
 
 	// holding means that a reply is on its way, which invalidations must not overtake. They wait in
 	// held. forWaiter means that it is the reply of a blocking command.
@@ -73,13 +73,13 @@ func (k *tracker) prefixOf(name string) int {
 // invalidate tells the client that keys have changed. nil stands for all keys.
 //
 // It never names a key that the user may not read. The client may have cached such a key under
-// earlier rights, so then it has to empty its cache, once.
+// earlier permissions, so then it has to empty its cache, once.
 func (k *tracker) invalidate(names []string) {
-	if now := k.conn.user.Load().Rights(); now != nil && names != nil {
+	if now := k.conn.user.Load().Permissions(); now != nil && names != nil {
 		readable := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !now.MayRead([]byte(name)) })
 		switch {
-		case len(readable) < len(names) && now != k.rights:
-			names, k.rights = nil, now
+		case len(readable) < len(names) && now != k.permissions:
+			names, k.permissions = nil, now
 		case len(readable) == 0:
 			return
 		default:

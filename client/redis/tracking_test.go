@@ -149,12 +149,12 @@ func TestTracking(t *testing.T) {
 }
 
 func init() {
-	rightsScenarios["redis-invalidation-names-any-key"] = func(s *usersServer, root, ann *testClient) {
+	permissionScenarios["redis-invalidation-names-any-key"] = func(s *usersServer, root, ann *testClient) {
 		ann.do("CLIENT TRACKING ON BCAST PREFIX x/", noRead+"x/' key", "CLIENT TRACKING ON REDIRECT "+root.ask("CLIENT ID"), "ERR The client ID ...")
 		ann.track("BCAST")
 		root.do("SET x/a 1", "OK", "MSET r/a 1 x/a 2", "OK")
 		ann.expect(invalid("r/a"))
-		s.grant("ann", rights.Rights{Write: []string{"w/"}})
+		s.grant("ann", rights.Permissions{Write: []string{"w/"}})
 		root.do("SET r/a 2", "OK", "SET r/a 3", "OK", "SET w/a 1", "OK")
 		ann.expect(dropped, invalid("w/a"))
 		ann.do("SUBSCRIBE "+invalidations, ">[subscribe ...", "SUBSCRIBE __keyspace@9__:w/a", ">[subscribe ...", "SUBSCRIBE __keyspace@9__:x/a", noRead+"...")

@@ -27,7 +27,7 @@ const (
 	usersWait = 700 * time.Millisecond
 	// usersPause is the least time between two reads. Strangers can ask for one.
 	usersPause = 20 * time.Millisecond
-	// usersLast is how long the rights of users last while no shard confirms them.
+	// usersLast is how long the permissions of users last while no shard confirms them.
 	usersLast = 10 * time.Second
 )
 
@@ -39,13 +39,14 @@ type userTable struct {
 	// wanted asks for a read. It has a buffer of one.
 	wanted chan struct{}
 
-	// mu is also held while a connection gets a user or new rights, so that it misses no change.
+	// mu is also held while a connection gets a user or new permissions, so that it misses no
+	// change.
 	mu        sync.Mutex
 	records   rights.Table
 	confirmed time.Time     // when the last successful read began
 	err       error         // of the last read
 	next      chan struct{} // is closed after the next read that begins
-	warned    bool          // the log says that rights do not bind, because no login is needed
+	warned    bool          // the log says that permissions do not bind, because no login is needed
 }
 
 func (t *userTable) init(db *client.Client) {
@@ -69,8 +70,8 @@ func readUsers(db *client.Client) func(context.Context) (rights.Table, error) {
 	}
 }
 
-// followUsers keeps the rights of the connections up to date. It returns nil when the context ends,
-// or an error if the cluster denies the records to the server.
+// followUsers keeps the permissions of the connections up to date. It returns nil when the context
+// ends, or an error if the cluster denies the records to the server.
 func (s *server) followUsers(ctx context.Context) error {
 	t := &s.users
 	tick := time.NewTicker(t.every)
@@ -136,10 +137,10 @@ func (s *server) updateUsers(ctx context.Context) error {
 			continue
 		}
 		if r := t.records.Get(u.ID); !r.Revoked && !expired {
-			u.SetRights(r.Rights)
+			u.SetPermissions(r.Permissions)
 			continue
 		}
-		u.SetRights(rights.Rights{}) // for its commands that are on their way
+		u.SetPermissions(rights.Permissions{}) // for its commands that are on their way
 		if !c.ending.Load() {
 			closed++
 		}
@@ -187,7 +188,7 @@ func (s *server) logInUser(c *conn, name string, password []byte) (who audit.Who
 	case r.Name != name:
 		return who, "the credential is that of another user", nil
 	}
-	c.user.Store(acl.New(who, r.Rights, &s.denials))
+	c.user.Store(acl.New(who, r.Permissions, &s.denials))
 	return who, "", nil
 }
 

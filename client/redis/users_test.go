@@ -32,7 +32,7 @@ func TestUsersOfACluster(t *testing.T) {
 		return db
 	}
 	db := open(cluster.ClientKey())
-	write := func(name string, r rights.Rights, revoked bool) (secret [wire.KeySize]byte) {
+	write := func(name string, r rights.Permissions, revoked bool) (secret [wire.KeySize]byte) {
 		secret = secretOf(name)
 		credential := login.NewCredential(secret)
 		record := credential.Record(name, r)
@@ -42,7 +42,7 @@ func TestUsersOfACluster(t *testing.T) {
 		}
 		return secret
 	}
-	ann, server := write("ann", annsRights, false), write("server", rights.All, false)
+	ann, server := write("ann", annsPermissions, false), write("server", rights.All, false)
 	if err := Serve(ctx, listen(t), open(ann[:]), Config{}); !errors.Is(err, client.ErrDenied) {
 		t.Errorf("with a limited credential: %v", err)
 	}
@@ -51,7 +51,7 @@ func TestUsersOfACluster(t *testing.T) {
 	go func() { done <- Serve(ctx, l, own, Config{Timeout: patience, Password: "secret"}) }()
 	c := dial(t, l.Addr())
 	c.do("AUTH ann "+hex.EncodeToString(ann[:]), "OK", "HSET w/h f v", "1", "GET x", noRead+"x' key", "SUBSCRIBE w/c", "[subscribe w/c 1]")
-	write("ann", annsRights, true)
+	write("ann", annsPermissions, true)
 	c.expect("closed")
 	write("server", rights.All, true)
 	if err := <-done; !errors.Is(err, client.ErrDenied) {

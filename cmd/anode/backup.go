@@ -211,9 +211,9 @@ func (r *backupRun) connect(ctx context.Context) error {
 	return nil
 }
 
-// moment writes an entry to each shard of the cluster. The shards' clocks reach the time that it
+// timestamp writes an entry to each shard of the cluster. The shards' clocks reach the time that it
 // returns, and everything that was acknowledged before has an earlier one.
-func (r *backupRun) moment(ctx context.Context) (time.Time, error) {
+func (r *backupRun) timestamp(ctx context.Context) (time.Time, error) {
 	if err := r.connect(ctx); err != nil {
 		return time.Time{}, err
 	}
@@ -251,14 +251,14 @@ func (r *backupRun) catchUp(ctx context.Context) error {
 	if err := r.update(ctx); err != nil {
 		return err
 	}
-	begun, err := r.moment(ctx)
+	begun, err := r.timestamp(ctx)
 	if err != nil {
 		return fmt.Errorf(unanswered, err)
 	}
 	for waited := time.Duration(0); wait.Sleep(ctx, backup.SettleTime+writeTime); waited += backup.SettleTime {
 		// A journal shows only by later entries that the first moment is chosen, and that the
 		// transactions under way have ended.
-		if _, err := r.moment(ctx); err != nil {
+		if _, err := r.timestamp(ctx); err != nil {
 			return fmt.Errorf(unanswered, err)
 		}
 		wait.Sleep(ctx, writeTime)

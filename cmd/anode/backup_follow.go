@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	// followEvery is how often a backup that follows the node looks for new files. momentEvery is
-	// how often it writes an entry to each shard: without one, nobody knows whether an idle shard
-	// has changed.
-	followEvery, momentEvery = 500 * time.Millisecond, 3 * time.Second
+	// followEvery is how often a backup that follows the node looks for new files. timestampEvery
+	// is how often it writes an entry to each shard: without one, nobody knows whether an idle
+	// shard has changed.
+	followEvery, timestampEvery = 500 * time.Millisecond, 3 * time.Second
 	// dropEvery is how often old parts are removed while the disk has room.
 	dropEvery = time.Minute
 	// silence is how long a node may write nothing before that is reported.
@@ -51,7 +51,7 @@ func (r *backupRun) follow(ctx context.Context) error {
 	f := &follower{backupRun: r}
 	both, running := errgroup.WithContext(ctx)
 	both.Go(func() error { return f.repeat(running, followEvery, f.saveLogs) })
-	both.Go(func() error { return f.repeat(running, momentEvery-2*followEvery, f.round) })
+	both.Go(func() error { return f.repeat(running, timestampEvery-2*followEvery, f.round) })
 	switch err := both.Wait(); {
 	case errors.Is(err, backup.ErrLeft):
 		f.say(r.Update(ctx)) // it waits for the ends of the journals
@@ -103,7 +103,7 @@ func (f *follower) saveLogs(context.Context) error {
 
 // round writes a moment, removes what is old, and reports what can be restored.
 func (f *follower) round(ctx context.Context) error {
-	now, unanswered := f.moment(ctx)
+	now, unanswered := f.timestamp(ctx)
 	if unanswered != nil {
 		unanswered = fmt.Errorf("the backup may lack the last writes, because the cluster does not answer: %w", unanswered)
 	}

@@ -249,8 +249,8 @@ func explain(err error, timeout time.Duration) error {
 	return err
 }
 
-// explainDenial adds a hint about rights to a denial, unless no change of rights would help.
-// Shards give the reason only as a text.
+// explainDenial adds a hint about permissions to a denial, unless no change of permissions would
+// help. Shards give the reason only as a text.
 func explainDenial(err error, hint string) error {
 	switch text := err.Error(); {
 	case errors.Is(err, login.ErrRevoked): // it says what to do

@@ -159,7 +159,7 @@ Exit codes:
 	return cmd
 }
 
-// makePrivate takes the rights of other users from a regular file, which a shell has created
+// makePrivate takes the permissions of other users from a regular file, which a shell has created
 // with its umask.
 func makePrivate(f *os.File) error {
 	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o077 != 0 {

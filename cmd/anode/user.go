@@ -29,7 +29,7 @@ credential of an admin. All nodes must have "encryption: on" or "required".`)
 }
 
 const (
-	rightsHelp = `
+	permissionsHelp = `
 
 A prefix covers all keys that begin with it, and has no wildcards. Repeat a flag
 for each prefix. Write includes read. The empty prefix covers all keys, as dump
@@ -50,16 +50,16 @@ func userAddCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add NAME",
 		Short: "Create a user and its credential",
-		Long:  "Create a user and its credential." + outHelp + rightsHelp + userExitCodes,
+		Long:  "Create a user and its credential." + outHelp + permissionsHelp + userExitCodes,
 		Example: `  anode user add billing --write bill/ --read price/ --out billing.key
   anode user add alice --admin`,
 		SuggestFor: []string{"create", "new"},
 		Args:       userArgument,
 	}
-	granted := rightsFlags(cmd)
+	granted := permissionFlags(cmd)
 	outFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := checkRights(granted); err != nil {
+		if err := checkPermissions(granted); err != nil {
 			return err
 		}
 		return issueCredential(cmd, args[0], func(u *useradmin.User, c *login.Credential) (rights.Record, error) { return u.Add(c, *granted) })
@@ -87,14 +87,14 @@ func userSetCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "set NAME",
 		Short:      "Replace the permissions of a user",
-		Long:       "Replace all permissions of a user by the flags. Running programs follow." + rightsHelp + userExitCodes,
+		Long:       "Replace all permissions of a user by the flags. Running programs follow." + permissionsHelp + userExitCodes,
 		Example:    `  anode user set billing --write bill/ --write tax/ --read price/`,
 		SuggestFor: []string{"grant", "update"},
 		Args:       userArgument,
 	}
-	granted := rightsFlags(cmd)
+	granted := permissionFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := checkRights(granted); err != nil {
+		if err := checkPermissions(granted); err != nil {
 			return err
 		}
 		return withUsers(cmd, func(l *userLink) error {
@@ -106,7 +106,7 @@ func userSetCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return printCredentials(cmd, changed, "user %s: %s (before: %s)\n", u.Name, useradmin.Words(granted), useradmin.Words(&u.Valid()[len(u.Valid())-1].Rights))
+			return printCredentials(cmd, changed, "user %s: %s (before: %s)\n", u.Name, useradmin.Words(granted), useradmin.Words(&u.Valid()[len(u.Valid())-1].Permissions))
 		})
 	}
 	return cmd
@@ -304,16 +304,16 @@ func (l *prefixList) Set(text string) error {
 	return nil
 }
 
-func rightsFlags(cmd *cobra.Command) *rights.Rights {
-	granted := new(rights.Rights)
+func permissionFlags(cmd *cobra.Command) *rights.Permissions {
+	granted := new(rights.Permissions)
 	cmd.Flags().Var((*prefixList)(&granted.Read), "read", "allow to read the keys with this prefix")
 	cmd.Flags().Var((*prefixList)(&granted.Write), "write", "allow to read and write the keys with this prefix")
 	cmd.Flags().BoolVar(&granted.Admin, "admin", false, "allow everything")
 	return granted
 }
 
-// checkRights refuses rights that cannot be meant, and warns of prefixes that may not be.
-func checkRights(r *rights.Rights) error {
+// checkPermissions refuses permissions that cannot be meant, and warns of prefixes that may not be.
+func checkPermissions(r *rights.Permissions) error {
 	prefixes := slices.Concat(r.Read, r.Write)
 	switch {
 	case r.Admin && len(prefixes) > 0:

@@ -152,6 +152,6 @@ func issueCredential(cmd *cobra.Command, name string, plan func(*useradmin.User,
 		}
 		line := useradmin.LineOf(&r)
 		line.File = path
-		return printResult(cmd, line, "user %s: %s; credential %v is in %s\n", name, useradmin.Words(&r.Rights), r.ID, path)
+		return printResult(cmd, line, "user %s: %s; credential %v is in %s\n", name, useradmin.Words(&r.Permissions), r.ID, path)
 	})
 }

@@ -262,8 +262,8 @@ func (c *ClientConn) PacketBytes() int {
 	return c.udp.PacketBytes()
 }
 
-// Trains implements [TrainFinder].
-func (c *ClientConn) Trains(to wire.Addr) bool { return !c.Tunneled() && c.udp.Trains(to) }
+// GSOBatches implements [GSOBatchFinder].
+func (c *ClientConn) GSOBatches(to wire.Addr) bool { return !c.Tunneled() && c.udp.GSOBatches(to) }
 
 // Local returns the address of the UDP socket. It is invalid if there is none.
 func (c *ClientConn) Local() wire.Addr {

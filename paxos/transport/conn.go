@@ -12,8 +12,8 @@ const (
 	// MaxDatagram is the largest payload of a UDP datagram over IPv4: 65,535 bytes less the two
 	// headers.
 	MaxDatagram = 65507
-	// recvBatch is the largest number of datagrams or trains that one system call receives. Larger
-	// batches save little, and each needs a buffer of MaxDatagram.
+	// recvBatch is the largest number of datagrams or GSO batches that one system call receives.
+	// Larger batches save little, and each needs a buffer of MaxDatagram.
 	recvBatch = 32
 	// sendBatch is the largest number of datagrams that one system call sends. Larger batches save
 	// nothing.
@@ -38,7 +38,7 @@ type Datagram struct {
 	Addr  wire.Addr
 	Data  []byte
 	login *seal.Keys // of the client that sends it to a replica, for the handshakes of streams
-	// segment, if not 0, makes Data a train: the system cuts it into packets of this size.
+	// segment, if not 0, makes Data a GSO batch: the system cuts it into packets of this size.
 	segment int
 }
 

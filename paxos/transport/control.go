@@ -14,8 +14,8 @@ type socket interface {
 	sendConcurrent(to wire.Addr, data []byte)
 	// sendWhole is like sendConcurrent, and forbids IP fragments.
 	sendWhole(to wire.Addr, data []byte) (fits bool)
-	// sendTrain is like sendConcurrent for several datagrams of one size, in one call.
-	sendTrain(to wire.Addr, train []byte, each int) (sent bool)
+	// sendGSOBatch is like sendConcurrent for several datagrams of one size, in one call.
+	sendGSOBatch(to wire.Addr, gsoBatch []byte, each int) (sent bool)
 }
 
 // request is a request by UDP that waits for its answer.

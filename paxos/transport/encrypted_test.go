@@ -47,8 +47,8 @@ func TestRulesOfEncryption(t *testing.T) {
 	}
 }
 
-// clearIsBelieved shows a reply in clear, which any holder of the client key can make, to a client
-// that has logged in. A node takes both forms.
+// clearIsBelieved shows a reply in plaintext, which any holder of the client key can make, to a
+// client that has logged in. A node takes both forms.
 func clearIsBelieved(t *testing.T) string {
 	takes := func(keys *seal.Keys, kind wire.Kind) bool {
 		good, _ := EachWith(sealed(t, kind, bothKeys.For(kind)), bothKeys, seal.NewCipher(keys, nil), func(wire.Frame) {})
@@ -157,7 +157,7 @@ func TestAUserOpensStreamsWithoutTheClientKey(t *testing.T) {
 	}
 }
 
-// invitationIsBorrowed shows an invitation, which travels in clear, under another credential.
+// invitationIsBorrowed shows an invitation, which travels in plaintext, under another credential.
 func invitationIsBorrowed(t *testing.T) string {
 	s := listenForUsers(t).streams
 	who := s.invitation(red, 7)

@@ -86,8 +86,8 @@ func (p *gatewayPort) PathTo(node wire.Addr, bytes int) Path {
 	return Path{Bytes: MaxDatagram}
 }
 
-// Trains implements [TrainFinder].
-func (p *gatewayPort) Trains(to wire.Addr) bool { return p.dual != nil && p.dual.Trains(to) }
+// GSOBatches implements [GSOBatchFinder].
+func (p *gatewayPort) GSOBatches(to wire.Addr) bool { return p.dual != nil && p.dual.GSOBatches(to) }
 
 func (p *gatewayPort) takesHashed(d Datagram) bool {
 	if !wire.IsTunneled(d.Addr) {

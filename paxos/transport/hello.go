@@ -206,7 +206,7 @@ func (c *tcpConn) hello(kind wire.Kind, who *identity) error {
 }
 
 // invitation makes an invitation. For [times.Invitation] it proves that its holder receives what is
-// sent to an address. It travels in clear, so it is good for one credential only.
+// sent to an address. It travels in plaintext, so it is good for one credential only.
 func (s *streams) invitation(to wire.Addr, id wire.CredentialID) (b identity) {
 	putAddr(b[:], to)
 	binary.LittleEndian.PutUint64(b[addrBytes:], uint64(time.Since(s.began)))

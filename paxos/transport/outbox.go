@@ -29,13 +29,13 @@ var ErrFull = errors.New("transport: outbox full, flush first")
 // datagrams with exactly one frame. So is a frame above the limit, and an Unreadable, which would
 // make [Each] reject the frames after it.
 //
-// A datagram grows beyond the limit, to 16 KiB, if the last Flush was to a [TrainFinder] whose GSO
-// batches reach the destination. A limit below 1,200 always holds.
+// A datagram grows beyond the limit, to 16 KiB, if the last Flush was to a [GSOBatchFinder] whose
+// GSO batches reach the destination. A limit below 1,200 always holds.
 type Outbox struct {
-	limit  int
-	trains TrainFinder  // or nil
-	cipher *seal.Cipher // or nil
-	queue  []Datagram
+	limit      int
+	gsoBatches GSOBatchFinder // or nil
+	cipher     *seal.Cipher   // or nil
+	queue      []Datagram
 	// growing has, for each destination, the index in queue of the datagram that can take more
 	// frames, if any. It is the last one for that destination.
 	growing map[wire.Addr]int
@@ -101,7 +101,7 @@ func (o *Outbox) SetCipher(c *seal.Cipher) { o.cipher = c }
 // outgoing is a frame that is being queued.
 type outgoing struct {
 	*wire.Frame
-	sender *seal.Sender // nil for a frame in clear
+	sender *seal.Sender // nil for a frame in plaintext
 	size   int          // of its encoding
 	alone  bool         // it must be the only frame in its datagram
 }
@@ -198,7 +198,7 @@ func (o *Outbox) place(to wire.Addr, f *outgoing) int {
 		return o.add(to, f.size)
 	case ok && len(o.queue[i].Data)+f.size <= o.limit:
 		return i
-	case ok && len(o.queue[i].Data)+f.size <= pathmtu.MaxTrain && o.makeTrain(&o.queue[i]):
+	case ok && len(o.queue[i].Data)+f.size <= pathmtu.MaxGSOBatch && o.makeGSOBatch(&o.queue[i]):
 		return i
 	}
 	i = o.add(to, o.limit)
@@ -206,15 +206,16 @@ func (o *Outbox) place(to wire.Addr, f *outgoing) int {
 	return i
 }
 
-// makeTrain gives a datagram the room of a train, and reports false if its destination takes none.
-func (o *Outbox) makeTrain(d *Datagram) bool {
+// makeGSOBatch gives a datagram the room of a GSO batch, and reports false if its destination takes
+// none.
+func (o *Outbox) makeGSOBatch(d *Datagram) bool {
 	if len(d.Data) > o.limit {
 		return true // it is one already
 	}
-	if o.trains == nil || o.limit < pathmtu.Safe || !o.trains.Trains(d.Addr) {
+	if o.gsoBatches == nil || o.limit < pathmtu.Safe || !o.gsoBatches.GSOBatches(d.Addr) {
 		return false
 	}
-	d.Data = append(o.buffer(pathmtu.MaxTrain), d.Data...)
+	d.Data = append(o.buffer(pathmtu.MaxGSOBatch), d.Data...)
 	return true
 }
 
@@ -248,7 +249,7 @@ func (o *Outbox) Flush(conn Sender) error {
 	if len(o.queue) == 0 {
 		return nil
 	}
-	o.trains, _ = conn.(TrainFinder)
+	o.gsoBatches, _ = conn.(GSOBatchFinder)
 	o.sealLarge(conn)
 	if o.cipher != nil {
 		o.addLogin()

@@ -31,10 +31,10 @@ type PathFinder interface {
 	PathTo(node wire.Addr, bytes int) Path
 }
 
-// TrainFinder is implemented by a Conn that can send all pieces of a datagram in one call.
-type TrainFinder interface {
-	// Trains reports whether such GSO batches reach a peer. Any goroutine may call it.
-	Trains(to wire.Addr) bool
+// GSOBatchFinder is implemented by a Conn that can send all pieces of a datagram in one call.
+type GSOBatchFinder interface {
+	// GSOBatches reports whether such GSO batches reach a peer. Any goroutine may call it.
+	GSOBatches(to wire.Addr) bool
 }
 
 // sizedConn is a socket that sends no datagram larger than the path carries, see package pathmtu.
@@ -87,7 +87,7 @@ func ProbePath(ctx context.Context, from netip.Addr, node wire.Addr) (Path, erro
 func newSized(s socket, o *Options, client bool) *sizedConn {
 	c := &sizedConn{socket: s, began: time.Now(), changed: o.PathChanged}
 	c.paths = pathmtu.New(pathmtu.Config{
-		Local: s.Local(), Client: client, Max: o.packetBytes(), Random: rand.Uint64, Send: s.sendWhole, SendTrain: s.sendTrain,
+		Local: s.Local(), Client: client, Max: o.packetBytes(), Random: rand.Uint64, Send: s.sendWhole, SendGSOBatch: s.sendGSOBatch,
 		Changed: func(to wire.Addr, p pathmtu.Path) {
 			if c.changed != nil {
 				c.changes = append(c.changes, func() { c.changed(to, Path(p)) })
@@ -124,10 +124,10 @@ func (c *sizedConn) PathTo(node wire.Addr, bytes int) Path {
 	return Path(c.paths.To(now, unmapped(node), bytes))
 }
 
-func (c *sizedConn) Trains(to wire.Addr) bool {
+func (c *sizedConn) GSOBatches(to wire.Addr) bool {
 	now := c.lock()
 	defer c.unlock(now)
-	return c.paths.Trains(now, unmapped(to))
+	return c.paths.GSOBatches(now, unmapped(to))
 }
 
 // PacketBytes returns the size of the largest datagram that all probed paths carry whole.
@@ -163,7 +163,7 @@ func (c *sizedConn) Send(batch []Datagram) error {
 		for piece := range c.paths.Cut(d.Data, limit, &c.pieces) {
 			c.out = append(c.out, Datagram{Addr: d.Addr, Data: piece})
 		}
-		if len(d.Data) <= pathmtu.MaxTrain && c.paths.Trains(now, unmapped(d.Addr)) {
+		if len(d.Data) <= pathmtu.MaxGSOBatch && c.paths.GSOBatches(now, unmapped(d.Addr)) {
 			c.out = append(c.out[:first], Datagram{Addr: d.Addr, Data: c.pieces[begin:], segment: len(c.out[first].Data)})
 		}
 	}

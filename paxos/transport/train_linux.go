@@ -9,7 +9,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// segmentMessage is the control message UDP_SEGMENT. It has the size of a train's packets.
+// segmentMessage is the control message UDP_SEGMENT. It has the size of a GSO batch's packets.
 type segmentMessage struct {
 	unix.Cmsghdr
 	size uint16
@@ -37,7 +37,7 @@ const usualHops, otherHops = 64, 61
 
 // separating keeps the receiver's system from joining a datagram with those before and after it,
 // because the kernel programs pass such a buffer up. GRO joins only packets of one hop limit.
-// Receivers ask for it only after trains, so a socket begins this with its first train.
+// Receivers ask for it only after GSO batches, so a socket begins this with its first GSO batch.
 type separating struct {
 	on   bool
 	last int32
@@ -67,21 +67,21 @@ func forPrograms(d Datagram) bool {
 	return forKernel(kind) || kind == wire.KindReadIndexProbe
 }
 
-func (c *udpConn) sendTrain(to wire.Addr, train []byte, each int) (sent bool) {
+func (c *udpConn) sendGSOBatch(to wire.Addr, gsoBatch []byte, each int) (sent bool) {
 	c.open.RLock()
 	defer c.open.RUnlock()
 	sa, _, err := bindAddr(to)
-	if err != nil || c.closed.Load() || unix.Sendmsg(c.fd, train, new(segmentMessage).set(each), sa, unix.MSG_DONTWAIT) != nil {
+	if err != nil || c.closed.Load() || unix.Sendmsg(c.fd, gsoBatch, new(segmentMessage).set(each), sa, unix.MSG_DONTWAIT) != nil {
 		return false
 	}
-	c.counters.countSent([]Datagram{{Addr: to, Data: train, segment: each}})
+	c.counters.countSent([]Datagram{{Addr: to, Data: gsoBatch, segment: each}})
 	return true
 }
 
-// sendApart sends the packets of a train that the system has refused.
-func (c *udpConn) sendApart(train *Datagram) {
-	for packet := range slices.Chunk(train.Data, train.segment) {
-		_ = c.sendOne(train.Addr, packet) // it is counted
+// sendApart sends the packets of a GSO batch that the system has refused.
+func (c *udpConn) sendApart(gsoBatch *Datagram) {
+	for packet := range slices.Chunk(gsoBatch.Data, gsoBatch.segment) {
+		_ = c.sendOne(gsoBatch.Addr, packet) // it is counted
 	}
 }
 
@@ -92,7 +92,7 @@ type joinedMessage struct {
 }
 
 // appendPackets appends the datagrams in a received buffer. The system joins any packets of one
-// sender that have the same size, whether or not they were sent as a train.
+// sender that have the same size, whether or not they were sent as a GSO batch.
 func appendPackets(to []Datagram, buffer Datagram, m *joinedMessage) []Datagram {
 	if m.Level != unix.SOL_UDP || m.Type != unix.UDP_GRO || m.size <= 0 {
 		return append(to, buffer)
@@ -106,10 +106,10 @@ func appendPackets(to []Datagram, buffer Datagram, m *joinedMessage) []Datagram 
 // joinAfter is by how many packets one kind must outnumber the other before joining changes.
 const joinAfter = 64
 
-// joining decides whether the system may join the packets for a socket (UDP_GRO). That makes trains
-// cheap, and shows them whole to the kernel programs. But it also joins single packets for the
-// programs, unless their sender is separating them. The programs pass those up. So it is on while
-// more pieces arrive than such packets.
+// joining decides whether the system may join the packets for a socket (UDP_GRO). That makes GSO
+// batches cheap, and shows them whole to the kernel programs. But it also joins single packets for
+// the programs, unless their sender is separating them. The programs pass those up. So it is on
+// while more pieces arrive than such packets.
 type joining struct {
 	on     bool
 	pieces int // less the other joined packets, from 0 to joinAfter

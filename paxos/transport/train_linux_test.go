@@ -13,8 +13,9 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// Whether the system joins packets, delivers them alone, or refuses trains: each arrives by itself.
-func TestThePacketsOfATrainArriveAsDatagrams(t *testing.T) {
+// Whether the system joins packets, delivers them alone, or refuses GSO batches: each arrives by
+// itself.
+func TestThePacketsOfAGSOBatchArriveAsDatagrams(t *testing.T) {
 	for _, how := range []string{"joined", "alone", "refused"} {
 		conn, err := ListenUDP(netip.MustParseAddrPort("127.0.0.1:0"), Options{})
 		if err != nil {
@@ -68,7 +69,7 @@ func joinKinds() string {
 }
 
 // The laboratory shows that GRO respects the hop limits.
-func TestDatagramsForProgramsAreSeparatedAfterATrain(t *testing.T) {
+func TestDatagramsForProgramsAreSeparatedAfterAGSOBatch(t *testing.T) {
 	if wrong := separate(); wrong != "" {
 		t.Error(wrong)
 	}
@@ -96,15 +97,15 @@ func separate() string {
 	return ""
 }
 
-// trainsTo is a Sender whose trains reach one port. It notes the sizes of datagrams.
-type trainsTo struct {
+// gsoBatchesTo is a Sender whose GSO batches reach one port. It notes the sizes of datagrams.
+type gsoBatchesTo struct {
 	port  uint16
 	sizes []int
 }
 
-func (s *trainsTo) Trains(to wire.Addr) bool { return to.Port() == s.port }
+func (s *gsoBatchesTo) GSOBatches(to wire.Addr) bool { return to.Port() == s.port }
 
-func (s *trainsTo) Send(batch []Datagram) error {
+func (s *gsoBatchesTo) Send(batch []Datagram) error {
 	s.sizes = nil
 	for _, d := range batch {
 		s.sizes = append(s.sizes, len(d.Data))
@@ -112,7 +113,7 @@ func (s *trainsTo) Send(batch []Datagram) error {
 	return nil
 }
 
-func TestOnlyDestinationsOfTrainsGetLargerDatagrams(t *testing.T) {
+func TestOnlyDestinationsOfGSOBatchesGetLargerDatagrams(t *testing.T) {
 	packets := slices.Repeat([]int{1000}, 20)
 	for _, c := range []struct {
 		port  uint16
@@ -120,7 +121,7 @@ func TestOnlyDestinationsOfTrainsGetLargerDatagrams(t *testing.T) {
 		kind  wire.Kind
 		want  []int
 	}{{1, 0, wire.KindSubmit, []int{16000, 4000}}, {2, 0, wire.KindSubmit, packets}, {1, 1100, wire.KindSubmit, packets}, {1, 0, wire.KindAccept, packets}} {
-		o, conn := NewOutbox(c.limit), &trainsTo{port: c.port}
+		o, conn := NewOutbox(c.limit), &gsoBatchesTo{port: c.port}
 		for range 2 {
 			for range 20 {
 				f := wire.Frame{Header: wire.Header{Kind: c.kind}, Body: bytes.Repeat([]byte{1}, 1000-wire.HeaderSize)}
@@ -164,14 +165,14 @@ func TestNoPacketExceedsPacketBytes(t *testing.T) {
 // silentSocket answers no probes, and notes the sizes of datagrams instead of sending them.
 type silentSocket struct {
 	socket
-	sent trainsTo
+	sent gsoBatchesTo
 }
 
 func (*silentSocket) Local() wire.Addr                 { return netip.MustParseAddrPort("192.0.2.1:1") }
 func (*silentSocket) sendWhole(wire.Addr, []byte) bool { return true }
 func (s *silentSocket) Send(batch []Datagram) error    { return s.sent.Send(batch) }
 
-func TestPiecesLeaveOneByOneUntilATrainHasArrived(t *testing.T) {
+func TestPiecesLeaveOneByOneUntilAGSOBatchHasArrived(t *testing.T) {
 	s := &silentSocket{}
 	err := newSized(s, &Options{}, false).Send([]Datagram{{Addr: netip.MustParseAddrPort("192.0.2.2:1"), Data: make([]byte, 3000)}})
 	if err != nil || len(s.sent.sizes) != 3 {

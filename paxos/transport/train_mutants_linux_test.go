@@ -8,7 +8,7 @@ import (
 	"github.com/anodekv/anode/internal/test/mutant"
 )
 
-func TestMutantsOfTrains(t *testing.T) {
+func TestMutantsOfGSOBatches(t *testing.T) {
 	mutant.Catch(t, "only-trains-separated", "hop limits", separate)
 	mutant.Catch(t, "probes-stay-joined", "kinds of joined packets", joinKinds)
 }

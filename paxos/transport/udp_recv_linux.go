@@ -37,8 +37,8 @@ type receiveState struct {
 	iovs  [recvBatch]unix.Iovec
 	names [recvBatch]sockaddr
 	sizes [recvBatch]joinedMessage
-	// buffers holds one datagram or train each. Their number doubles whenever a call has filled all
-	// of them. A client that waits for one answer at a time would otherwise keep 2 MB.
+	// buffers holds one datagram or GSO batch each. Their number doubles whenever a call has filled
+	// all of them. A client that waits for one answer at a time would otherwise keep 2 MB.
 	buffers [][]byte
 	// arrived has the datagrams in the buffers, and unread those that Recv has not returned.
 	arrived, unread []Datagram

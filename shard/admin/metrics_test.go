@@ -27,7 +27,7 @@ func (busy) Describe(context.Context) NodeStatus {
 		l.Buckets[0], l.Buckets[leader.LatencyBuckets-1], l.Sum = 1, 2, 3
 	}
 	return NodeStatus{
-		Replicas: []ReplicaStatus{s, {Shard: 1, Error: "no answer"}}, Problems: []Problem{{Cause: CauseDisk, Severity: Failure}, {Cause: CauseSick, Severity: Warning, Member: "n2"}},
+		Replicas: []ReplicaStatus{s, {Shard: 1, Error: "no answer"}}, Problems: []Problem{{Cause: CauseDisk, Severity: Failure}, {Cause: CauseDegraded, Severity: Warning, Member: "n2"}},
 		Discovery: DiscoveryStatus{Rejected: some}, Offload: offload.State{Elsewhere: some}, Learners: []LearnerStatus{{Shard: 2}},
 		Backups: []BackupStatus{{Metadata: "/a", Mode: "follow"}, {Metadata: "/b", Mode: "follow"}}, RemovedShards: []topology.ID{3},
 	}

@@ -97,8 +97,8 @@ const (
 
 	// CauseSilent: it does not answer.
 	CauseSilent Cause = "silent"
-	// CauseSick: it answers, but would serve much worse than the other members.
-	CauseSick Cause = "sick"
+	// CauseDegraded: it answers, but would serve much worse than the other members.
+	CauseDegraded Cause = "sick"
 	// CauseBadLink: it is well, but the link to it is cut, slow, or loses packets.
 	CauseBadLink Cause = "bad_link"
 	// CauseOldData: its data directory is an old copy, and the other members ignore it.

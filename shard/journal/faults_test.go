@@ -249,7 +249,7 @@ func TestPowerCuts(t *testing.T) {
 func cutPower(t *testing.T, seed uint64) string {
 	r := rand.New(rand.NewPCG(seed, 1))
 	h, s := withFaults(t, false)
-	for range 3 { // power cuts
+	for range 3 { // power losses
 		left, torn := r.IntN(40), rand.New(rand.NewPCG(seed, 2))
 		s.set(func(f *faultyFile, p []byte, offset int64) error {
 			s.mu.Lock()

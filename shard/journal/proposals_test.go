@@ -66,7 +66,7 @@ func TestAProposalKeepsItsTime(t *testing.T) {
 	}
 }
 
-// After a power cut, the proposals are found that were on the disk.
+// After a power loss, the proposals are found that were on the disk.
 func TestProposalsSurvivePowerCuts(t *testing.T) {
 	h := newHost(t, true)
 	h.enter(0, 0, 0, paxos.Empty)

@@ -183,7 +183,7 @@ func hideRing(t *testing.T) string {
 	return ""
 }
 
-// A power cut may tear any batch of a write, and leave the later ones intact. That is no
+// A power loss may tear any batch of a write, and leave the later ones intact. That is no
 // corruption, unless another write follows.
 func TestATornWriteIsNoCorruption(t *testing.T) {
 	if why := tearWrite(t); why != "" {

@@ -39,7 +39,7 @@ func nodeKeys(file wire.Keys, mode wire.Encryption) *seal.Keys {
 	return seal.ForNode(file, mode).Bootstrapped(9)
 }
 
-// logIn returns the keys of a client. Those of a client in clear are nil.
+// logIn returns the keys of a client. Those of a client in plaintext are nil.
 func logIn(file wire.Keys, id wire.CredentialID) *seal.Keys {
 	l, _ := seal.ForNode(file, wire.EncryptionOn).Issue(id, file.Client, 1<<40)
 	return seal.ForClient(l).Bootstrapped(9)
@@ -259,7 +259,7 @@ func decidesUserWrong(t *testing.T) string {
 	g, _ := encryptedShard(t, bothKeys, wire.EncryptionOn)
 	admin, client, leader := logIn(bothKeys, 0), logIn(bothKeys, billing), []*member{g.leader()}
 	grant := func(version uint64, prefix string) wire.Frame {
-		r := rights.Record{ID: billing, Name: "billing", Version: version, Rights: rights.Rights{Write: []string{prefix}}}
+		r := rights.Record{ID: billing, Name: "billing", Version: version, Permissions: rights.Permissions{Write: []string{prefix}}}
 		return g.client(wire.KindSetUser, rights.SetUserBody.Append(nil, &rights.SetUser{Nonce: version, Records: []rights.Encoded{r.Encoded()}}))
 	}
 	g.exchange(admin, leader, grant(1, "bill/"))

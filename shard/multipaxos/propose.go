@@ -66,7 +66,7 @@ func (e *Engine) read(p *wire.Proposal, ticket wire.Ticket) (ir.Proposal, bool) 
 
 // checkProposal converts a proposal for the record. It returns false if the head does not belong to
 // the command, if the command names another credential than its sender's, or if the transaction is
-// settled. Rights play no part: this replica may not have applied a grant that the leader has.
+// settled. Permissions play no part: this replica may not have applied a grant that the leader has.
 func checkProposal(d *participant.Decoder, state *participant.Reader, p *wire.Proposal, sender wire.CredentialID, keys tapir.Keys) (proposal ir.Proposal, ok bool) {
 	c, bad := d.Decode(p.Command)
 	if c != nil {

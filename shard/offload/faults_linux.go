@@ -149,8 +149,8 @@ func (l *Replica) Failed(offload replica.Offloads, member wire.ReplicaID, unseen
 	l.device.note(f, false)
 }
 
-// LosesTrains reports that an offload fails the tests with GSO batches.
-func (l *Replica) LosesTrains(offload replica.Offloads, member wire.ReplicaID) {
+// LosesGSOBatches reports that an offload fails the tests with GSO batches.
+func (l *Replica) LosesGSOBatches(offload replica.Offloads, member wire.ReplicaID) {
 	what := "the replies of the programs to trains"
 	if offload == replica.OffloadBroadcast {
 		what = "the copies of broadcast trains"

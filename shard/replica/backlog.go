@@ -14,8 +14,8 @@ const (
 	// fullBatch is the most packets that a socket returns at once, unless it joins them. After
 	// fullTurns such batches in succession it has a long queue.
 	fullBatch, fullTurns = 32, 4
-	// packetBytes of a train count as a packet. That is fewer than it has, because the last train
-	// of a full batch is usually incomplete.
+	// packetBytes of a GSO batch count as a packet. That is fewer than it has, because the last GSO
+	// batch of a full batch is usually incomplete.
 	packetBytes = 1 << 10
 	// turnBytes is what one turn takes from a backlog. After a full batch it takes shortTurnBytes,
 	// so that the queue moves out of the socket.
@@ -25,8 +25,8 @@ const (
 	// minDatagramCost is the least size with which a datagram counts.
 	minDatagramCost = 1 << 10
 	// largeRequest is the size above which a request takes little time for its size, so that a copy
-	// would not pay. It does not wait in a backlog. A train may have many merged requests.
-	largeRequest = pathmtu.MaxTrain
+	// would not pay. It does not wait in a backlog. A GSO batch may have many merged requests.
+	largeRequest = pathmtu.MaxGSOBatch
 )
 
 // backlog holds the requests of clients that a busy replica has received and not processed.
@@ -54,7 +54,7 @@ func (b *backlog) next(in []transport.Datagram) []transport.Datagram {
 	arrived, packets := 0, 0
 	for i := range in {
 		arrived += len(in[i].Data)
-		if packets++; len(in[i].Data) > ethernetMTU && len(in[i].Data) <= pathmtu.MaxTrain {
+		if packets++; len(in[i].Data) > ethernetMTU && len(in[i].Data) <= pathmtu.MaxGSOBatch {
 			packets += len(in[i].Data) / packetBytes
 		}
 	}

@@ -7,11 +7,11 @@ import (
 
 // refusing is implemented by an engine that can tell a client why it is not served.
 type refusing interface {
-	// RefuseClear answers a request in clear, and changes nothing.
+	// RefuseClear answers a request in plaintext, and changes nothing.
 	RefuseClear(from wire.Addr, f wire.Frame)
 }
 
-// servesClear counts a request in clear from a proved address, and reports whether to serve it.
+// servesClear counts a request in plaintext from a proved address, and reports whether to serve it.
 func (r *Replica) servesClear(from wire.Addr, f *wire.Frame) bool {
 	if !r.cfg.LoginsOnly {
 		r.counters.ClearServed++

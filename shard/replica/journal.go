@@ -104,7 +104,7 @@ func (r *Replica) reportSynced(t Instant) {
 	}
 }
 
-// reportOnDisk tells the engine what a power cut would leave.
+// reportOnDisk tells the engine what a power loss would leave.
 func (r *Replica) reportOnDisk(t Instant) {
 	e, ok := r.engine.(DiskCounting)
 	if !ok {

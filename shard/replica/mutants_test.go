@@ -40,9 +40,9 @@ func TestMutantsOfEncryption(t *testing.T) {
 	}
 }
 
-func TestMutantsOfTrains(t *testing.T) {
-	for rule := range trainRules {
-		mutant.Catch(t, rule, "a group with trains", func() string { return checkTrains(t, rule) })
+func TestMutantsOfGSOBatches(t *testing.T) {
+	for rule := range gsoBatchRules {
+		mutant.Catch(t, rule, "a group with trains", func() string { return checkGSOBatches(t, rule) })
 	}
 }
 

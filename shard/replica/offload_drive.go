@@ -386,7 +386,7 @@ func (r *Replica) broadcast(f *wire.Frame) (via wire.Addr, ok bool) {
 			via, ok = o.kernel.Broadcast(size)
 			via, ok = o.proof.leader.through(via), ok && !o.proof.leader.avoid
 			if size < r.acceptSize(len(f.Body)) {
-				ok = o.proof.leader.trains.use() && ok
+				ok = o.proof.leader.gsoBatches.use() && ok
 			}
 		}
 	}

@@ -22,12 +22,12 @@ import (
 
 // Marks in Header.Chosen. The bits below them are the number of the round.
 const (
-	proofMark     wire.Op = 1 << 63
-	proofTest             = proofMark
-	proofQuestion         = proofMark | 1<<62
-	proofAnswer           = proofMark | 1<<61 // Header.Op is the last test that has arrived
-	proofTrains           = proofMark | 3<<61 // the same for broadcast trains
-	proofRound            = 1<<61 - 1
+	proofMark       wire.Op = 1 << 63
+	proofTest               = proofMark
+	proofQuestion           = proofMark | 1<<62
+	proofAnswer             = proofMark | 1<<61 // Header.Op is the last test that has arrived
+	proofGSOBatches         = proofMark | 3<<61 // the same for broadcast GSO batches
+	proofRound              = 1<<61 - 1
 )
 
 // proofBodyBytes is the size of the body of a broadcast test, the number of its round. An older
@@ -54,7 +54,7 @@ type provable interface {
 	PauseAcks(paused bool)
 	Passed(offload Offloads, tested bool)
 	Failed(offload Offloads, member wire.ReplicaID, unseen bool)
-	LosesTrains(offload Offloads, member wire.ReplicaID)
+	LosesGSOBatches(offload Offloads, member wire.ReplicaID)
 	PassedUp() (joined bool)
 }
 
@@ -65,16 +65,16 @@ type proof struct {
 	// The next round begins in the first turn from due on. The replica wakes up for it at latest.
 	due, latest wire.Time
 	round       wire.Op
-	// got is, by member, the last test of that member that has arrived here. gotTrain is the
-	// last broadcast train.
-	got, gotTrain [wire.MaxReplicas]wire.Op
+	// got is, by member, the last test of that member that has arrived here. gotGSOBatch is the
+	// last broadcast GSO batch.
+	got, gotGSOBatch [wire.MaxReplicas]wire.Op
 
 	// testing are the offloads that checks are about.
 	testing Offloads
 	checks  [wire.MaxReplicas]check
 	leader  leaderProof
 	ack     ackProof
-	replies trainReplies
+	replies gsoBatchReplies
 	// void is the last test of the replies that has arrived in a form that the programs leave to
 	// the process: joined with other packets, or in single pieces. It shows nothing.
 	void wire.Op
@@ -107,9 +107,9 @@ type leaderProof struct {
 	// unseen counts the rounds in which the programs saw no answer.
 	unseen int
 	// avoid: copies do not arrive. via is a member that has answered lately, or invalid.
-	avoid  bool
-	via    wire.Addr
-	trains trainCopies
+	avoid      bool
+	via        wire.Addr
+	gsoBatches gsoBatchCopies
 }
 
 // ackProof is about a follower's replies.
@@ -222,7 +222,7 @@ func (r *Replica) askFollowers() {
 		r.sendAlone(p.leader.through(via), &f)
 		p.leader.tested = true
 	}
-	about := p.leader.trains.send(r)
+	about := p.leader.gsoBatches.send(r)
 	for m := range r.cfg.Peers {
 		r.sendProof(wire.ReplicaID(m), wire.KindReadIndexReply, proofQuestion|p.round, about)
 	}
@@ -274,13 +274,13 @@ func (r *Replica) judgeCopies() {
 		p.leader.via = r.cfg.Peers[latest]
 	}
 	p.leader.avoid = p.checks[worst].misses > 0
-	switch member, trainMisses := p.leader.trains.worst(); {
+	switch member, gsoBatchMisses := p.leader.gsoBatches.worst(); {
 	case !p.testing.Has(OffloadBroadcast):
 	case p.checks[worst].misses >= proofMisses:
 		p.kernel.Failed(OffloadBroadcast, wire.ReplicaID(worst), p.leader.unseenTest)
 	case p.leader.avoid:
-	case trainMisses >= proofMisses:
-		p.kernel.LosesTrains(OffloadBroadcast, member)
+	case gsoBatchMisses >= proofMisses:
+		p.kernel.LosesGSOBatches(OffloadBroadcast, member)
 	default:
 		p.kernel.Passed(OffloadBroadcast, p.leader.tested && p.checks[latest].passed == p.round)
 	}
@@ -300,7 +300,7 @@ func (r *Replica) stepProof(t Instant, f *wire.Frame) {
 		if len(f.Body) == proofBodyBytes {
 			p.got[f.Sender] = wire.Op(binary.LittleEndian.Uint64(f.Body))
 		} else if len(f.Body) > proofBodyBytes {
-			p.gotTrain[f.Sender] = wire.Op(binary.LittleEndian.Uint64(f.Body))
+			p.gotGSOBatch[f.Sender] = wire.Op(binary.LittleEndian.Uint64(f.Body))
 		}
 	case f.Kind == wire.KindReadIndexProbe:
 		if p.ack.passedUp = round; p.kernel != nil && p.kernel.PassedUp() {
@@ -312,8 +312,8 @@ func (r *Replica) stepProof(t Instant, f *wire.Frame) {
 		r.answerProof(f, round)
 	case mark == proofAnswer && round == p.round && p.checks[f.Sender].answered != round && f.View == r.offload.term.View:
 		r.stepAnswer(t, f)
-	case mark == proofTrains && round == p.round && r.offload.leads && f.View == r.offload.term.View:
-		if p.leader.trains.answered(f, round) {
+	case mark == proofGSOBatches && round == p.round && r.offload.leads && f.View == r.offload.term.View:
+		if p.leader.gsoBatches.answered(f, round) {
 			p.hurry(t.Now.Add(times.ProofAgain))
 		}
 	}
@@ -328,16 +328,16 @@ func (r *Replica) answerProof(question *wire.Frame, round wire.Op) {
 	}
 	if r.engine.State().Role.Leads {
 		test := r.proofFrame(wire.KindReadIndexProbe, proofTest|round, 0)
-		if question.Op == aboutTrains {
-			if train, ok := trainTest(r, test.Chosen, round, r.cfg.Peers[question.Sender]); ok {
-				test = train
+		if question.Op == aboutGSOBatches {
+			if gsoBatch, ok := gsoBatchTest(r, test.Chosen, round, r.cfg.Peers[question.Sender]); ok {
+				test = gsoBatch
 			}
 		}
 		r.sendAlone(r.cfg.Peers[question.Sender], &test)
 	} else if question.View%wire.View(len(r.cfg.Peers)) == wire.View(r.cfg.Self) {
 		return
-	} else if question.Op == aboutTrains {
-		r.sendProof(question.Sender, wire.KindReadIndexReply, proofTrains|round, r.offload.proof.gotTrain[question.Sender])
+	} else if question.Op == aboutGSOBatches {
+		r.sendProof(question.Sender, wire.KindReadIndexReply, proofGSOBatches|round, r.offload.proof.gotGSOBatch[question.Sender])
 	}
 	r.sendProof(question.Sender, wire.KindReadIndexReply, proofAnswer|round, r.offload.proof.got[question.Sender])
 }
@@ -392,7 +392,7 @@ func (r *Replica) judgeReplies(t Instant, c *check, arrived bool) {
 	if passedUp := p.ack.passedUp+1 >= p.round; passedUp || p.replies.from == 0 {
 		p.kernel.Failed(OffloadAck, r.offload.term.Leader, passedUp)
 	} else {
-		p.kernel.LosesTrains(OffloadAck, r.offload.term.Leader)
+		p.kernel.LosesGSOBatches(OffloadAck, r.offload.term.Leader)
 	}
 }
 

@@ -48,7 +48,7 @@ type host struct {
 	dead, blind, mute, deaf bool
 	// late: the leader has its view, but does not lead yet.
 	late bool
-	hostTrains
+	hostGSOBatches
 
 	armed, paused bool
 	in, out       uint64
@@ -115,14 +115,14 @@ func (h *host) Send(batch []transport.Datagram) error {
 		if f.Flags&wire.FlagBroadcast != 0 && f.Op > 0 {
 			h.broadcastAt = h.shard.now
 		}
-		train := h.noteTrain(&f)
+		gsoBatch := h.noteGSOBatch(&f)
 		switch {
 		case f.Flags&wire.FlagBroadcast == 0 || h.blind:
 			h.shard.send(h.self, to, d.Data)
 		case !h.shard.hosts[to].dead: // otherwise it waits for the hardware address
 			h.out++
 			for to, other := range h.shard.hosts {
-				if to != h.self && !other.deaf && !(train && other.deafToTrains) {
+				if to != h.self && !other.deaf && !(gsoBatch && other.deafToGSOBatches) {
 					h.shard.send(h.self, to, d.Data)
 				}
 			}
@@ -138,18 +138,18 @@ func (h *host) receive(p flying) bool {
 	}
 	h.in++
 	f, _, rest, _ := wire.Parse(p.data)
-	train := f.Size() > packetBytes
+	gsoBatch := f.Size() > packetBytes
 	switch {
-	case !h.armed || len(rest) > 0, h.joins && f.Kind == wire.KindReadIndexProbe, h.splitsTests && train && f.Op == 0:
+	case !h.armed || len(rest) > 0, h.joins && f.Kind == wire.KindReadIndexProbe, h.splitsTests && gsoBatch && f.Op == 0:
 		return true
 	case f.Kind == wire.KindAccept && f.Op > 0 && !h.paused:
 		h.ackedAt, h.kept = h.shard.now, append(h.kept, f)
 		return false
-	case f.Kind != wire.KindReadIndexProbe && (!train || f.Chosen == 0):
+	case f.Kind != wire.KindReadIndexProbe && (!gsoBatch || f.Chosen == 0):
 		return true
 	}
 	f.Kind, f.Sender, f.Body = wire.KindReadIndexReply, wire.ReplicaID(h.self), nil
-	if reply, _ := f.Append(nil); !h.mute && !(train && h.muteToTrains) {
+	if reply, _ := f.Append(nil); !h.mute && !(gsoBatch && h.muteToGSOBatches) {
 		h.shard.send(h.self, p.from, reply)
 	}
 	return false

@@ -70,7 +70,7 @@ func (p *readTest) begin(r *Replica, t Instant) {
 		p.round++
 	}
 	to := r.cfg.Peers[p.member]
-	question := r.proofFrame(wire.KindReadIndexReply, proofTrains|p.round, 0)
+	question := r.proofFrame(wire.KindReadIndexReply, proofGSOBatches|p.round, 0)
 	question.Body = p.request(r, t, to)
 	if question.Body != nil && to.IsValid() {
 		r.sendAlone(to, &question)
@@ -148,7 +148,7 @@ func (p *readTest) step(r *Replica, t Instant, f *wire.Frame) {
 	last := &p.relayed[f.Sender]
 	last.round, last.ticket = round, envelope.Ticket
 	_ = r.conn.Send([]transport.Datagram{{Addr: peer, Data: f.Body}}) // as in sendAlone
-	report := r.proofFrame(wire.KindReadIndexReply, proofTrains|round, last.got)
+	report := r.proofFrame(wire.KindReadIndexReply, proofGSOBatches|round, last.got)
 	report.Body = readReport
 	r.sendAlone(peer, &report)
 }

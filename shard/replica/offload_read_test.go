@@ -104,14 +104,14 @@ func (k *readKernel) BeginReads(wire.View, wire.Incarnation) (*readcache.Table, 
 	return table, generation, nil
 }
 
-func (k *readKernel) ExtendReads(t readcache.Times)              { k.slot.ExtendReads(t) }
-func (k *readKernel) EndReads()                                  { k.slot.EndReads() }
-func (*readKernel) Offers() replica.Offloads                     { return replica.OffloadRead }
-func (*readKernel) Epoch() uint32                                { return 1 }
-func (*readKernel) Packets() (in, out uint64)                    { return 0, 0 }
-func (*readKernel) PauseAcks(bool)                               {}
-func (*readKernel) PassedUp() bool                               { return false }
-func (*readKernel) LosesTrains(replica.Offloads, wire.ReplicaID) {}
+func (k *readKernel) ExtendReads(t readcache.Times)                  { k.slot.ExtendReads(t) }
+func (k *readKernel) EndReads()                                      { k.slot.EndReads() }
+func (*readKernel) Offers() replica.Offloads                         { return replica.OffloadRead }
+func (*readKernel) Epoch() uint32                                    { return 1 }
+func (*readKernel) Packets() (in, out uint64)                        { return 0, 0 }
+func (*readKernel) PauseAcks(bool)                                   {}
+func (*readKernel) PassedUp() bool                                   { return false }
+func (*readKernel) LosesGSOBatches(replica.Offloads, wire.ReplicaID) {}
 
 func (k *readKernel) Passed(o replica.Offloads, _ bool) {
 	if o == replica.OffloadRead {

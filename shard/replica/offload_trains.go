@@ -9,40 +9,42 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// Trains take other ways through drivers and programs than single packets, so they have tests of
-// their own. Each is an Accept of op 0 in two pieces; a longer one would fail too often on a
-// network that loses packets. They are sent only while entries travel as trains, because pieces
-// make the receiver's system join packets.
+// GSO batches take other ways through drivers and programs than single packets, so they have tests
+// of their own. Each is an Accept of op 0 in two pieces; a longer one would fail too often on a
+// network that loses packets. They are sent only while entries travel as GSO batches, because
+// pieces make the receiver's system join packets.
 //
-// A question about trains has Header.Op set to aboutTrains, which older versions ignore.
-const aboutTrains wire.Op = 1
+// A question about GSO batches has Header.Op set to aboutGSOBatches, which older versions ignore.
+const aboutGSOBatches wire.Op = 1
 
-// trainTest returns a test that leaves as a train for some members, if trains reach them.
-func trainTest(r *Replica, chosen, round wire.Op, to ...wire.Addr) (f wire.Frame, ok bool) {
+// gsoBatchTest returns a test that leaves as a GSO batch for some members, if GSO batches reach
+// them.
+func gsoBatchTest(r *Replica, chosen, round wire.Op, to ...wire.Addr) (f wire.Frame, ok bool) {
 	paths, ok := r.conn.(interface {
 		transport.PathFinder
-		transport.TrainFinder
+		transport.GSOBatchFinder
 	})
-	if !ok || len(to) == 0 || slices.ContainsFunc(to, func(a wire.Addr) bool { return !paths.Trains(a) }) {
+	if !ok || len(to) == 0 || slices.ContainsFunc(to, func(a wire.Addr) bool { return !paths.GSOBatches(a) }) {
 		return f, false
 	}
-	size := min(paths.PathTo(to[0], 0).Bytes, pathmtu.MaxTrain-r.acceptSize(0))
+	size := min(paths.PathTo(to[0], 0).Bytes, pathmtu.MaxGSOBatch-r.acceptSize(0))
 	f = r.proofFrame(wire.KindAccept, chosen, 0)
 	f.Body = make([]byte, size)
 	binary.LittleEndian.PutUint64(f.Body, uint64(round))
 	return f, true
 }
 
-// trainCopies tests the broadcast of trains: once when a replica begins to lead, and then after
-// each round in which it has sent one. A follower that knows these tests sends a second answer.
-type trainCopies struct {
-	// idle: no entry has been a train since the last test.
+// gsoBatchCopies tests the broadcast of GSO batches: once when a replica begins to lead, and then
+// after each round in which it has sent one. A follower that knows these tests sends a second
+// answer.
+type gsoBatchCopies struct {
+	// idle: no entry has been a GSO batch since the last test.
 	idle   bool
 	checks [wire.MaxReplicas]check
 }
 
 // send broadcasts a test if one is due, and returns Header.Op for the questions of the round.
-func (t *trainCopies) send(r *Replica) wire.Op {
+func (t *gsoBatchCopies) send(r *Replica) wire.Op {
 	p := &r.offload.proof
 	for m := range t.checks {
 		if c := &t.checks[m]; c.answered+silentRounds <= p.round {
@@ -52,7 +54,7 @@ func (t *trainCopies) send(r *Replica) wire.Op {
 	if _, misses := t.worst(); t.idle && misses == 0 || !p.leader.tested {
 		return 0
 	}
-	f, ok := trainTest(r, 0, p.round, r.others...)
+	f, ok := gsoBatchTest(r, 0, p.round, r.others...)
 	if !ok {
 		return 0
 	}
@@ -63,11 +65,11 @@ func (t *trainCopies) send(r *Replica) wire.Op {
 	}
 	f.Flags = wire.FlagBroadcast
 	r.sendAlone(p.leader.through(via), &f)
-	return aboutTrains
+	return aboutGSOBatches
 }
 
 // answered takes the second answer of a round, and reports whether to test again soon.
-func (t *trainCopies) answered(f *wire.Frame, round wire.Op) (again bool) {
+func (t *gsoBatchCopies) answered(f *wire.Frame, round wire.Op) (again bool) {
 	c := &t.checks[f.Sender]
 	if c.answered == round {
 		return false
@@ -79,7 +81,7 @@ func (t *trainCopies) answered(f *wire.Frame, round wire.Op) (again bool) {
 }
 
 // worst returns the member that has missed the most tests in a row.
-func (t *trainCopies) worst() (member wire.ReplicaID, misses int) {
+func (t *gsoBatchCopies) worst() (member wire.ReplicaID, misses int) {
 	for m, c := range t.checks {
 		if c.misses > misses {
 			member, misses = wire.ReplicaID(m), c.misses
@@ -88,16 +90,17 @@ func (t *trainCopies) worst() (member wire.ReplicaID, misses int) {
 	return member, misses
 }
 
-// use notes that an entry is a train, and reports whether it may be broadcast.
-func (t *trainCopies) use() bool {
+// use notes that an entry is a GSO batch, and reports whether it may be broadcast.
+func (t *gsoBatchCopies) use() bool {
 	t.idle = false
 	_, misses := t.worst()
 	return misses == 0
 }
 
-// trainReplies tests the replies to trains. After its kernel has stored one, a follower asks for
-// trains in place of read-index probes, until one is answered or comes to the process.
-type trainReplies struct {
+// gsoBatchReplies tests the replies to GSO batches. After its kernel has stored one, a follower
+// asks for GSO batches in place of read-index probes, until one is answered or comes to the
+// process.
+type gsoBatchReplies struct {
 	// largest is the largest body that the kernel has stored in this round.
 	largest int
 	// from is the first round whose test ends the asking, or 0.
@@ -105,18 +108,18 @@ type trainReplies struct {
 }
 
 // ask returns Header.Op for the question of a round.
-func (t *trainReplies) ask(r *Replica, round wire.Op) wire.Op {
+func (t *gsoBatchReplies) ask(r *Replica, round wire.Op) wire.Op {
 	if size := r.acceptSize(t.largest); size > pathmtu.Floor && size > r.pathBytes(0) {
 		t.from = round
 	}
 	if t.largest = 0; t.from == 0 {
 		return 0
 	}
-	return aboutTrains
+	return aboutGSOBatches
 }
 
 // ended notes that the test of a round was not lost.
-func (t *trainReplies) ended(round wire.Op) {
+func (t *gsoBatchReplies) ended(round wire.Op) {
 	if round >= t.from {
 		t.from = 0
 	}

@@ -9,41 +9,44 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-// packetBytes is the size above which a datagram of a host stands for a train.
+// packetBytes is the size above which a datagram of a host stands for a GSO batch.
 const packetBytes = 1400
 
-// hostTrains is the part of a host that concerns trains.
-type hostTrains struct {
-	// large: the leader also sends a train in each turn.
+// hostGSOBatches is the part of a host that concerns GSO batches.
+type hostGSOBatches struct {
+	// large: the leader also sends a GSO batch in each turn.
 	large bool
-	// Faults as those of host, for trains only.
-	deafToTrains, muteToTrains bool
+	// Faults as those of host, for GSO batches only.
+	deafToGSOBatches, muteToGSOBatches bool
 	// The programs pass tests up, because they are joined with other packets, or arrive in pieces.
 	joins, splitsTests bool
 
 	kept []wire.Frame
-	// trainTests and trainEntries count the tests that were trains, and the broadcast entries.
-	trainTests, trainEntries int
+	// gsoBatchTests and gsoBatchEntries count the tests that were GSO batches, and the broadcast
+	// entries.
+	gsoBatchTests, gsoBatchEntries int
 }
 
-func (*hostTrains) Trains(wire.Addr) bool { return true }
+func (*hostGSOBatches) GSOBatches(wire.Addr) bool { return true }
 
-func (*hostTrains) PathTo(wire.Addr, int) transport.Path { return transport.Path{Bytes: packetBytes} }
+func (*hostGSOBatches) PathTo(wire.Addr, int) transport.Path {
+	return transport.Path{Bytes: packetBytes}
+}
 
-func (h *hostTrains) noteTrain(f *wire.Frame) (train bool) {
-	if train = f.Size() > packetBytes; train && f.Op == 0 {
-		h.trainTests++
-	} else if train && f.Flags&wire.FlagBroadcast != 0 {
-		h.trainEntries++
+func (h *hostGSOBatches) noteGSOBatch(f *wire.Frame) (gsoBatch bool) {
+	if gsoBatch = f.Size() > packetBytes; gsoBatch && f.Op == 0 {
+		h.gsoBatchTests++
+	} else if gsoBatch && f.Flags&wire.FlagBroadcast != 0 {
+		h.gsoBatchEntries++
 	}
-	return train
+	return gsoBatch
 }
 
 func (*host) Acked(replica.Instant, wire.Frame) {}
 
 func (k hostKernel) PassedUp() bool { return k.joins }
 
-func (k hostKernel) LosesTrains(o replica.Offloads, member wire.ReplicaID) {
+func (k hostKernel) LosesGSOBatches(o replica.Offloads, member wire.ReplicaID) {
 	k.faults[o], k.everFailed = fmt.Sprint("trains lost with ", int(member)), true
 }
 
@@ -54,29 +57,30 @@ func (k hostKernel) Drain(take func(wire.Frame)) {
 	k.kept = nil
 }
 
-// trainRules has a check for each mutant. It gets a shard that has sent small entries for a second.
-var trainRules = map[string]func(g *tested) (holds bool){
+// gsoBatchRules has a check for each mutant. It gets a shard that has sent small entries for a
+// second.
+var gsoBatchRules = map[string]func(g *tested) (holds bool){
 	"lost-trains-broadcast": func(g *tested) bool {
-		g.hosts[0].large, g.hosts[2].deafToTrains = true, true
+		g.hosts[0].large, g.hosts[2].deafToGSOBatches = true, true
 		g.run(wire.Second)
-		before := g.hosts[0].trainEntries
+		before := g.hosts[0].gsoBatchEntries
 		g.run(wire.Second)
-		if small, _ := g.inUse(); !small || g.hosts[0].trainEntries > before || g.faults() != "map[broadcast:trains lost with 2] map[] map[]" {
+		if small, _ := g.inUse(); !small || g.hosts[0].gsoBatchEntries > before || g.faults() != "map[broadcast:trains lost with 2] map[] map[]" {
 			return false
 		}
-		g.hosts[2].deafToTrains = false
+		g.hosts[2].deafToGSOBatches = false
 		g.run(wire.Second)
-		return g.hosts[0].trainEntries > before && g.faults() == noFaults
+		return g.hosts[0].gsoBatchEntries > before && g.faults() == noFaults
 	},
 	"train-replies-untested": func(g *tested) bool {
-		g.hosts[0].large, g.hosts[2].muteToTrains = true, true
+		g.hosts[0].large, g.hosts[2].muteToGSOBatches = true, true
 		g.run(wire.Second)
 		before := g.hosts[2].ackedAt
 		g.run(2 * wire.Second) // with a trial
 		if g.hosts[2].ackedAt > before || g.faults() != "map[] map[] map[ack:trains lost with 0]" {
 			return false
 		}
-		g.hosts[2].muteToTrains = false
+		g.hosts[2].muteToGSOBatches = false
 		g.run(3 * wire.Second)
 		return g.hosts[2].ackedAt > before && g.faults() == noFaults
 	},
@@ -88,27 +92,27 @@ var trainRules = map[string]func(g *tested) (holds bool){
 		return !g.hosts[1].everPaused && !g.hosts[2].everPaused
 	},
 	"trains-tested-for-ever": func(g *tested) bool {
-		first := g.hosts[0].trainTests
+		first := g.hosts[0].gsoBatchTests
 		for _, g.hosts[0].large = range []bool{true, false} {
 			g.run(wire.Second)
 		}
-		before := g.hosts[0].trainTests
+		before := g.hosts[0].gsoBatchTests
 		g.run(wire.Second)
-		return first == 1 && before > first && g.hosts[0].trainTests == before
+		return first == 1 && before > first && g.hosts[0].gsoBatchTests == before
 	},
 }
 
-func checkTrains(t *testing.T, rule string) string {
+func checkGSOBatches(t *testing.T, rule string) string {
 	g := newTested(t, 0, 0)
-	if g.run(wire.Second); trainRules[rule](g) {
+	if g.run(wire.Second); gsoBatchRules[rule](g) {
 		return ""
 	}
 	return "the rule does not hold; faults: " + g.faults()
 }
 
-func TestOffloadsAreTestedWithTrains(t *testing.T) {
-	for rule := range trainRules {
-		if wrong := checkTrains(t, rule); wrong != "" {
+func TestOffloadsAreTestedWithGSOBatches(t *testing.T) {
+	for rule := range gsoBatchRules {
+		if wrong := checkGSOBatches(t, rule); wrong != "" {
 			t.Errorf("%s: %s", rule, wrong)
 		}
 	}

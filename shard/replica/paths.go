@@ -43,20 +43,20 @@ func (r *Replica) watchPaths(now wire.Time) {
 }
 
 // commonPackets reports whether a datagram leaves for all other members in the same form: as one
-// packet, or as one train. size bounds its packets.
+// packet, or as one GSO batch. size bounds its packets.
 func (r *Replica) commonPackets(bytes int) (size int, same bool) {
 	if bytes <= pathmtu.Floor || bytes <= r.pathBytes(bytes) {
 		return bytes, true
 	}
 	paths, same := r.conn.(interface {
 		transport.PathFinder
-		transport.TrainFinder
+		transport.GSOBatchFinder
 	})
 	size = r.pathBytes(0)
 	for _, member := range r.others {
-		same = same && paths.Trains(member) && paths.PathTo(member, 0).Bytes == size
+		same = same && paths.GSOBatches(member) && paths.PathTo(member, 0).Bytes == size
 	}
-	return size, same && bytes <= pathmtu.MaxTrain
+	return size, same && bytes <= pathmtu.MaxGSOBatch
 }
 
 // pathBytes returns the size of the largest datagram that reaches all other members whole. sending

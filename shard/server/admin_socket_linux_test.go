@@ -106,7 +106,7 @@ func portShowsData(t *testing.T) string {
 	return ""
 }
 
-// weakNodeJoins lets a node that serves clients in clear join a cluster that does not.
+// weakNodeJoins lets a node that serves clients in plaintext join a cluster that does not.
 func weakNodeJoins(t *testing.T) string {
 	c, _ := requiredNode(t)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

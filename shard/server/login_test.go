@@ -83,12 +83,14 @@ func (s *secured) monitor(key [wire.KeySize]byte) *client.Monitor {
 	return m
 }
 
-func userRecord(key [wire.KeySize]byte, r rights.Rights) rights.Record {
+func userRecord(key [wire.KeySize]byte, r rights.Permissions) rights.Record {
 	c := login.NewCredential(key)
 	return c.Record(fmt.Sprint("user", key[0]), r)
 }
 
-func billing() rights.Record { return userRecord(billingKey, rights.Rights{Write: []string{"bill/"}}) }
+func billing() rights.Record {
+	return userRecord(billingKey, rights.Permissions{Write: []string{"bill/"}})
+}
 
 func (s *secured) store(records ...rights.Record) {
 	s.tb.Helper()
@@ -325,7 +327,7 @@ var loginScenarios = map[string]loginScenario{
 		s := startSecured(t, wire.EncryptionRequired)
 		records := []rights.Record{billing()}
 		for i := range byte(12) { // several pages
-			records = append(records, userRecord([wire.KeySize]byte{100 + i}, rights.Rights{Read: []string{strings.Repeat("p", 900)}}))
+			records = append(records, userRecord([wire.KeySize]byte{100 + i}, rights.Permissions{Read: []string{strings.Repeat("p", 900)}}))
 		}
 		s.store(records...)
 		s.run("n1")

@@ -25,7 +25,7 @@ func (n *Node) BlockPort(name string, id topology.ID) {
 	n.blocked.set(name, n.replicaAddr(name, id), errors.New("refused"))
 }
 
-// SawClientsLongAgo gives the node a client in clear, whose minute is over.
+// SawClientsLongAgo gives the node a client in plaintext, whose minute is over.
 func (n *Node) SawClientsLongAgo() {
 	c := &n.status.clearClients
 	c.mu.Lock()

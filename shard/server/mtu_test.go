@@ -15,7 +15,7 @@ func TestEncryptedBatchesFitADatagram(t *testing.T) {
 		{wire.EncryptionOn, 0, 1304},
 		{wire.EncryptionOn, 1336, 1304},
 		{wire.EncryptionOn, 500, 500},
-		{wire.EncryptionOn, 9000, 9000}, // it did not fit in clear either
+		{wire.EncryptionOn, 9000, 9000}, // it did not fit in plaintext either
 	} {
 		cfg := Config{Encryption: c.mode, DatagramBytes: 1400}
 		cfg.Limits.BatchBytes = c.set

@@ -58,7 +58,7 @@ func (d *discovery) putRecords(to wire.Addr, h wire.Header, body []byte) {
 }
 
 // exchangeRecords takes a question or an answer. Records have secrets, so a node that would send
-// them in clear does not answer.
+// them in plaintext does not answer.
 func (d *discovery) exchangeRecords(from wire.Addr, f *wire.Frame) {
 	known := slices.ContainsFunc(d.entries.peers(), func(p gossip.Peer) bool { return p.Addr == from })
 	if !known || d.mode == wire.EncryptionOff || uint64(f.Chosen) != d.entries.standing().Number {

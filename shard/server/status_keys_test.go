@@ -14,7 +14,7 @@ import (
 
 func TestAUserWithALongPrefixSeesItsKeys(t *testing.T) {
 	prefix := strings.Repeat("p", 200)
-	user, own := &rights.Record{Rights: rights.Rights{Read: []string{prefix}}}, []byte(prefix+"hot")
+	user, own := &rights.Record{Permissions: rights.Permissions{Read: []string{prefix}}}, []byte(prefix+"hot")
 	replica := health.Replica{ContendedFor: wire.Second}
 	for _, key := range []string{"a", "b", "c", "d", prefix[1:], string(own)} {
 		replica.Contended = append(replica.Contended, leader.Contended{Key: []byte(key), Count: 1})

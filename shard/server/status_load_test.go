@@ -20,7 +20,7 @@ func TestAUserSeesOnlyItsOwnLoad(t *testing.T) {
 
 // wrongLoad has a user with 200 hosts, and one with few calls and many bytes.
 func wrongLoad() string {
-	web, etl := rights.Record{ID: 1, Name: "web"}, rights.Record{ID: 2, Name: "etl", Rights: rights.Rights{Read: []string{"etl/"}}}
+	web, etl := rights.Record{ID: 1, Name: "web"}, rights.Record{ID: 2, Name: "etl", Permissions: rights.Permissions{Read: []string{"etl/"}}}
 	users, host := rights.Table{}.Merge(web, etl), netip.MustParseAddr("10.0.0.1")
 	r := usage.Report{For: 2 * wire.Second, Keys: []usage.Key{{Key: "web/secret", Uses: 900}, {Key: "etl/k", Uses: 200}},
 		Clients: map[usage.Client]usage.Load{{User: 2, Host: host}: {Calls: 2, Bytes: 8e6}}}

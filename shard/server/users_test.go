@@ -16,7 +16,7 @@ import (
 
 func billingRecord() rights.Record {
 	credential := login.NewCredential(billingKey)
-	return credential.Record("billing", rights.Rights{Write: []string{"bill/"}})
+	return credential.Record("billing", rights.Permissions{Write: []string{"bill/"}})
 }
 
 // startEncrypted starts a node that serves only logins, unless change says otherwise.
@@ -64,7 +64,7 @@ func (c *cluster) awaitUsers(records ...rights.Record) {
 
 // On five nodes, most of which have only one of the shards, a user is added, narrowed and revoked.
 // Each change holds when its command returns, although the leaders read under leases.
-func TestRightsHoldWhenTheCommandReturns(t *testing.T) {
+func TestPermissionsHoldWhenTheCommandReturns(t *testing.T) {
 	c, log := newCluster(t, layOut(5, 2, 3), bothKeys), &logbook{}
 	c.timing.Lease = 200 * wire.Millisecond
 	for _, n := range c.topology.Nodes {

@@ -175,8 +175,8 @@ type Advance struct {
 	To txn.Timestamp
 	// Watched means that a client watches the shard. Replicas keep their full history from then on.
 	Watched bool
-	// Sure, if not 0, says that each [Prepare] with Last up to that time is on f+1 disks.
-	Sure txn.Timestamp
+	// Durable, if not 0, says that each [Prepare] with Last up to that time is on f+1 disks.
+	Durable txn.Timestamp
 }
 
 // Level is a command of leaders. It raises the feature level of the shard to To.

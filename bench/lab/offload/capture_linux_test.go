@@ -237,7 +237,7 @@ func (c *capture) allFound(all *traffic) (err error) {
 var bodiesInClear = []wire.Kind{wire.KindLogin, wire.KindLoginReply, wire.KindHello, wire.KindWelcome, wire.KindClientHello,
 	wire.KindClientWelcome, wire.KindConnect, wire.KindInvitation, wire.KindPathProbe, wire.KindPiece, wire.KindFragment, wire.KindTopology}
 
-// leaks tells which secrets are readable, and which frames are in clear, also without a marker.
+// leaks tells which secrets are readable, and which frames are in plaintext, also without a marker.
 func (c *capture) leaks(all *traffic) (err error) {
 	found := all.find(slices.Collect(maps.Values(c.secrets))...)
 	// The admin port shows the layout of the cluster to those who may scrape it.

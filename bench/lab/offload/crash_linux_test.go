@@ -21,7 +21,7 @@ import (
 // that follower has all that was acknowledged.
 func TestWhatIsPassedUpAndLostIsNotAcknowledged(t *testing.T) {
 	cfg := patient
-	cfg.Network = netns.SmallMTU // its packets arrive alone, so the programs store no train
+	cfg.Network = netns.SmallMTU // its packets arrive alone, so the programs store no GSO batch
 	holds(t, cfg, lostAfterPass)
 }
 

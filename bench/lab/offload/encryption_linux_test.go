@@ -20,7 +20,7 @@ import (
 var encrypted = netns.Config{Durability: server.Async, Encryption: wire.EncryptionRequired,
 	Settings: map[string]string{"election-timeout": "1s", "lease": "800ms", "loss-window": "5s"}}
 
-// The kernels take the entries and proposals of a user with limited rights. Then all nodes are
+// The kernels take the entries and proposals of a user with limited permissions. Then all nodes are
 // killed while only the followers' kernels have the newest ones, and the leader stays away.
 func TestOffloadsWithEncryption(t *testing.T) { holds(t, encrypted, killedWithEncryption) }
 

@@ -15,9 +15,9 @@ import (
 	"github.com/anodekv/anode/shard/admin"
 )
 
-// Large values keep the offloads where trains arrive whole. Small ones keep them also where each
-// packet arrives alone, and is smaller than the client expects.
-func TestSlowTrainsKeepTheOffloads(t *testing.T) {
+// Large values keep the offloads where GSO batches arrive whole. Small ones keep them also where
+// each packet arrives alone, and is smaller than the client expects.
+func TestSlowGSOBatchesKeepTheOffloads(t *testing.T) {
 	const pause = 0
 	mixed := []int{100, 3000, pause, 1000, 15_000, 100}
 	for network, sizes := range map[netns.Network][]int{netns.Plain: mixed, netns.InterruptDelay: mixed, netns.NoTxChecksum: mixed,
@@ -45,8 +45,8 @@ func TestSlowTrainsKeepTheOffloads(t *testing.T) {
 	}
 }
 
-// The switch drops the trains for one follower, and nothing else.
-func TestSlowLostTrainsAreReported(t *testing.T) {
+// The switch drops the GSO batches for one follower, and nothing else.
+func TestSlowLostGSOBatchesAreReported(t *testing.T) {
 	onSite(t, netns.Plain, func(s *site, leader int, followers []int) {
 		s.must(offloadsCarry(t.Context(), s.Lab, 3000))
 		faults, err := s.Faults(1)

@@ -60,11 +60,11 @@ func TestTheTapFindsClearBodiesAndRepeatedNonces(t *testing.T) {
 }
 
 // A user may write "a" until a shard confirms a change at 2 s, and from then on read "b".
-func TestResultsAreComparedWithTheRightsOfTheirTime(t *testing.T) {
+func TestResultsAreComparedWithThePermissionsOfTheirTime(t *testing.T) {
 	a, change := &secured().c.access.admin, wire.Time(2*wire.Second)
-	a.add(0, rights.Rights{Write: []string{"a"}})
+	a.add(0, rights.Permissions{Write: []string{"a"}})
 	a.confirmed[0] = append(a.confirmed[0], confirmation{table: a.wanted})
-	a.set(a.wanted.Get(a.newest[0]), func(r *rights.Record) { r.Rights = rights.Rights{Read: []string{"b"}} })
+	a.set(a.wanted.Get(a.newest[0]), func(r *rights.Record) { r.Permissions = rights.Permissions{Read: []string{"b"}} })
 	a.confirmed[0] = append(a.confirmed[0], confirmation{at: change, table: a.wanted})
 	a.born["c0-1"], a.born["c0-2"] = change-1, change+1
 	reads := func(key, value string) need { return need{shards: []wire.ShardID{0}, key: key, value: check.Of(value)} }

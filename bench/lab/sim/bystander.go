@@ -16,7 +16,7 @@ import (
 // stay, and the troubled calls must return when their context ends.
 
 const (
-	healthyShard, sickShard wire.ShardID = 0, 1
+	healthyShard, degradedShard wire.ShardID = 0, 1
 	// troubleTime is longer than the time to live of the lock.
 	troubleTime  = 3 * wire.Second
 	bystanderTTL = 2 * time.Second
@@ -82,7 +82,7 @@ func (b *bystander) run() (Report, error) {
 
 // standBy takes the lock, begins the trouble, and makes small calls.
 func (b *bystander) standBy(ctx context.Context) error {
-	if err := b.DB.Put(ctx, b.key(sickShard, "session", 0), nil); err != nil {
+	if err := b.DB.Put(ctx, b.key(degradedShard, "session", 0), nil); err != nil {
 		return err
 	}
 	l, err := lock.Acquire(ctx, b.DB, b.lockName(), bystanderTTL)

@@ -100,7 +100,7 @@ func (b *bystander) spawn(n int, call func(i int)) {
 	}
 }
 
-// flood makes calls of one or two kinds to the sick shard.
+// flood makes calls of one or two kinds to the degraded shard.
 func (b *bystander) flood(ctx context.Context) {
 	names := slices.Sorted(maps.Keys(troubledCalls))
 	var kinds []string
@@ -113,15 +113,15 @@ func (b *bystander) flood(ctx context.Context) {
 func (b *bystander) floodWith(ctx context.Context, kinds ...string) {
 	b.what = strings.Join(kinds, " and ")
 	b.spawn(floodCalls, func(i int) {
-		b.Expect(troubledCalls[kinds[b.Rand.IntN(len(kinds))]](b, ctx, b.key(sickShard, "flood", floodCalls+i)))
+		b.Expect(troubledCalls[kinds[b.Rand.IntN(len(kinds))]](b, ctx, b.key(degradedShard, "flood", floodCalls+i)))
 	})
 }
 
-// killShard takes the quorum of the sick shard, and sometimes all its replicas.
+// killShard takes the quorum of the degraded shard, and sometimes all its replicas.
 func (b *bystander) killShard() {
 	b.lasts = outageTime
 	spared := b.Rand.IntN(b.plan().Replicas + 1)
-	for i, s := range b.c.shards[sickShard] {
+	for i, s := range b.c.shards[degradedShard] {
 		if i != spared {
 			s.kill()
 		}
@@ -133,11 +133,11 @@ func (b *bystander) callDeadShard(ctx context.Context) {
 	b.flood(ctx)
 }
 
-// callSlowShard lets each replica of the sick shard take only a few datagrams a second from the
+// callSlowShard lets each replica of the degraded shard take only a few datagrams a second from the
 // client.
 func (b *bystander) callSlowShard(ctx context.Context) {
 	each := b.w.between(20*wire.Millisecond, 200*wire.Millisecond)
-	for _, s := range b.c.shards[sickShard] {
+	for _, s := range b.c.shards[degradedShard] {
 		b.throttle(s.port, new(wire.Time), func(int) wire.Duration { return each })
 	}
 	b.flood(ctx)
@@ -159,8 +159,8 @@ func (b *bystander) throttle(to *port, freeAt *wire.Time, takes func(bytes int) 
 }
 
 func (b *bystander) callFullShard(ctx context.Context) {
-	for _, s := range b.c.shards[sickShard] {
-		s.engine.SetMemory(func(int64) int64 { return 1 }, b.c.members(sickShard))
+	for _, s := range b.c.shards[degradedShard] {
+		s.engine.SetMemory(func(int64) int64 { return 1 }, b.c.members(degradedShard))
 	}
 	b.flood(ctx)
 }

@@ -178,7 +178,7 @@ func (e *steppedEngine) flawOf(name entryName) string {
 		return "is for a locked key"
 	case e.promised(key):
 		return "is for a key with an early reply"
-	case e.unsure(v.At.Op):
+	case e.notDurable(v.At.Op):
 		return "is for a value that a power loss may take"
 	case !state.Owns(&txn.Work{Reads: []txn.Read{{Key: key}}}):
 		return "is for a key of another shard"

@@ -179,7 +179,7 @@ func (r recorder) Violation(format string, args ...any) {
 	}
 }
 
-// Tolerates leaves denials to [record.End], which compares them with the rights.
+// Tolerates leaves denials to [record.End], which compares them with the permissions.
 func (r recorder) Tolerates(err error) bool {
 	p := r.c.process
 	return errors.Is(err, client.ErrDenied) && p.credential != 0 || errors.Is(err, client.ErrClosed) && p.closing

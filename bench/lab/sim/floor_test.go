@@ -16,7 +16,7 @@ const coldWaited = "cold start that waited for a missing host"
 const (
 	// blackoutAfter is how long the cluster runs before the power fails.
 	blackoutAfter = wire.Second
-	// blackoutBound is the greatest age of an acknowledged write that the power cut may take. The
+	// blackoutBound is the greatest age of an acknowledged write that the power loss may take. The
 	// simulated disks need 27 ms.
 	blackoutBound = 200 * wire.Millisecond
 )
@@ -25,11 +25,11 @@ const (
 // not on disk. Each shard loses another part of its last moment. Sometimes the hosts were cut off
 // from each other for a while before. Soon afterwards the power fails again. All shards must serve
 // again without an operator, sometimes without one of the hosts. Only whole transactions may be
-// lost, and none that was acknowledged long before one of the power cuts.
+// lost, and none that was acknowledged long before one of the power losses.
 type blackout struct {
 	*simulation
 	cuts []wire.Time
-	// before has the epochs of the shards at the last power cut.
+	// before has the epochs of the shards at the last power loss.
 	before []wire.Epoch
 	// missing is the host that starts last, or nil.
 	missing *host
@@ -99,7 +99,7 @@ func (p *blackout) play() error {
 	return p.judge()
 }
 
-// serveAgain waits until the shards serve after the second power cut, and starts the missing host.
+// serveAgain waits until the shards serve after the second power loss, and starts the missing host.
 // A shard needs this host if the power failed while the shard was beginning again with it.
 func (p *blackout) serveAgain() error {
 	serve := p.w.run(p.w.now.Add(healing), p.serves)
@@ -200,7 +200,7 @@ func (p *blackout) countMerged() {
 	}
 }
 
-// forgive makes the outcomes unknown that were reported shortly before the power cut. What such a
+// forgive makes the outcomes unknown that were reported shortly before the power loss. What such a
 // transaction has read may be lost, too. So may the reason for which it was aborted, and a shard
 // may still have the transaction and commit it.
 func (p *blackout) forgive() {

@@ -57,7 +57,7 @@ var audits = []audit{
 
 const halfPrefix = scratchPrefix + "half/"
 
-// canPlayHalf reports whether a power cut of one shard can leave another one running.
+// canPlayHalf reports whether a power loss of one shard can leave another one running.
 func (p Plan) canPlayHalf() bool {
 	return p.async() && p.Shards == 5 && !p.Changes && !p.Moves && !p.Access
 }

@@ -33,7 +33,7 @@ const (
 const lossWindow = 100 * wire.Millisecond
 
 // journal models the journal of a replica. The records that are not on disk yet are in shared
-// memory, which survives a kill but not a power cut. With AwaitSync, they are in the memory of the
+// memory, which survives a kill but not a power loss. With AwaitSync, they are in the memory of the
 // process.
 type journal struct {
 	s        *hosted

@@ -14,7 +14,7 @@ func TestSlowTwoPowerCuts(t *testing.T) {
 	}
 }
 
-// cutPowerTwice returns what is wrong after the power cuts.
+// cutPowerTwice returns what is wrong after the power losses.
 func cutPowerTwice(t *testing.T) string {
 	const enough = 3
 	met := 0

@@ -165,7 +165,7 @@ func (s *simulation) roll() {
 }
 
 // mayRestart reports whether a host can be killed. The ledger knows of no other way to lose a log
-// than a power cut.
+// than a power loss.
 func (s *simulation) mayRestart(h *host) bool {
 	whole := s.ledger == nil || !slices.ContainsFunc(h.hosted, func(r *hosted) bool { return !r.complete() })
 	return whole && !h.down && !s.nemesis.over && s.c.mayKill(h)

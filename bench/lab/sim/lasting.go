@@ -16,8 +16,8 @@ import (
 const (
 	settleTime  = 4 * wire.Second
 	measureTime = 400 * wire.Millisecond
-	// servedShare is the least ratio of a sick leader to a sick follower. followerShare is the
-	// least part of the load that is served with a sick follower.
+	// servedShare is the least ratio of a degraded leader to a degraded follower. followerShare is
+	// the least part of the load that is served with a degraded follower.
 	servedShare, followerShare = 0.8, 0.5
 	// idlePace is that of the steady writers while nothing is measured.
 	idlePace = 60 * wire.Millisecond
@@ -164,14 +164,14 @@ func (l *lasting) judgeService(pace wire.Duration) error {
 	return nil
 }
 
-// judgeHandOvers checks that only the victim has handed over or is called sick.
+// judgeHandOvers checks that only the victim has handed over or is called degraded.
 func (l *lasting) judgeHandOvers() error {
 	for _, s := range running(l.c.shards...) {
 		leader := l.leaderOf(s.shard)
 		resigned := s.engine.Fitness().Report(s.host.clock.read(l.w.now).Now).Resigned
 		var named fitness.Cause
 		if leader != nil {
-			named = leader.engine.Presence().Sick[s.self].Cause
+			named = leader.engine.Presence().Degraded[s.self].Cause
 		}
 		switch {
 		case resigned == fitness.None && named == fitness.None:

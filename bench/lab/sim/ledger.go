@@ -22,7 +22,7 @@ const (
 
 const receiptPrefix = "w"
 
-// ledger finds out what power cuts have left of each transaction. In every shard in which a
+// ledger finds out what power losses have left of each transaction. In every shard in which a
 // transaction writes, it also writes a receipt: a key that nobody else uses. The receipts that are
 // there in the end show the true outcome, whatever the client was told.
 type ledger struct {
@@ -44,7 +44,7 @@ type entry struct {
 	index int
 }
 
-// moment is the time in which a replica may have acknowledged what a power cut then took from it.
+// moment is the time in which a replica may have acknowledged what a power loss then took from it.
 // That is the loss window before the cut, unless its disk had stopped earlier.
 type moment struct {
 	from, to wire.Time
@@ -236,7 +236,7 @@ func (l *ledger) describe(e *entry) string {
 }
 
 // forgetReads takes those transactions out of the checks that wrote nothing, and may have read what
-// a power cut then took. A leader with a lease goes on answering after the cut of its followers.
+// a power loss then took. A leader with a lease goes on answering after the cut of its followers.
 func (l *ledger) forgetReads() {
 	for i := range l.s.history {
 		t := &l.s.history[i]

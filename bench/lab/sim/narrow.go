@@ -95,8 +95,8 @@ func (l *narrowLinks) equip(at *port, client bool, awake func() bool) {
 			l.n.send(at, to, clone(datagram))
 			return true
 		},
-		SendTrain: func(to wire.Addr, train []byte, each int) bool {
-			for probe := range slices.Chunk(train, each) {
+		SendGSOBatch: func(to wire.Addr, gsoBatch []byte, each int) bool {
+			for probe := range slices.Chunk(gsoBatch, each) {
 				l.n.send(at, to, clone(probe))
 			}
 			return true
@@ -169,7 +169,8 @@ func (s sender) PathTo(node wire.Addr, bytes int) transport.Path {
 	return transport.Path(p.paths.To(s.n.w.now, node, bytes))
 }
 
-// Trains implements [transport.TrainFinder]. Each packet of a train has a fate of its own.
-func (s sender) Trains(to wire.Addr) bool {
-	return s.from.prober != nil && s.from.prober.paths.Trains(s.n.w.now, to)
+// GSOBatches implements [transport.GSOBatchFinder]. Each packet of a GSO batch has a fate of its
+// own.
+func (s sender) GSOBatches(to wire.Addr) bool {
+	return s.from.prober != nil && s.from.prober.paths.GSOBatches(s.n.w.now, to)
 }

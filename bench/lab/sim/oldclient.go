@@ -23,7 +23,7 @@ type oldClient struct {
 
 func (s *simulation) startOldClient() {
 	s.old = &oldClient{driver: s.newDriver(oldClientHost, s.w.chance(0.2))}
-	s.old.user = s.plan().Clients // that of the stranger, whose rights never change
+	s.old.user = s.plan().Clients // that of the stranger, whose permissions never change
 	s.old.rest()
 }
 

@@ -83,7 +83,7 @@ func (p *powerLoss) outage() {
 }
 
 // cutShard lets the disks of a shard hang, and then cuts the power of its hosts. A move has them
-// write at once, so a power cut would otherwise seldom take one of its entries.
+// write at once, so a power loss would otherwise seldom take one of its entries.
 func (p *powerLoss) cutShard(g wire.ShardID) {
 	var victims []*host
 	for _, s := range p.c.shards[g] {

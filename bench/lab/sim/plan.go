@@ -106,7 +106,7 @@ func (p *Plan) drawFive(seed int64) {
 	}
 }
 
-// async reports whether a power cut loses what was acknowledged last.
+// async reports whether a power loss loses what was acknowledged last.
 func (p Plan) async() bool { return p.Journal && !p.AwaitSync }
 
 // history returns how long old versions are kept in any case.

@@ -28,7 +28,7 @@ const (
 const (
 	// coldStartAfter is for how long shards wait for missing hosts.
 	coldStartAfter = wire.Second
-	// busyFor is for how long clients work at full speed before a power cut. At other times they
+	// busyFor is for how long clients work at full speed before a power loss. At other times they
 	// pause for up to a lull, which keeps a run cheap.
 	busyFor = 130 * wire.Millisecond
 	lull    = 350 * wire.Millisecond

@@ -164,6 +164,6 @@ func (p *process) Close() error {
 	return nil
 }
 
-func (p *process) Local() wire.Addr         { return p.program.port.addr }
-func (p *process) Stats() transport.Stats   { return transport.Stats{} }
-func (p *process) Trains(to wire.Addr) bool { return p.sender().Trains(to) }
+func (p *process) Local() wire.Addr             { return p.program.port.addr }
+func (p *process) Stats() transport.Stats       { return transport.Stats{} }
+func (p *process) GSOBatches(to wire.Addr) bool { return p.sender().GSOBatches(to) }

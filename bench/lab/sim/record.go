@@ -59,7 +59,7 @@ type attempt struct {
 	// early is the number of early decisions of its client before the commit.
 	early        uint64
 	held, inTurn bool
-	tentative    bool
+	uncommitted  bool
 	entry        *entry // of the ledger, or nil
 }
 
@@ -144,7 +144,7 @@ func (r *record) Used(u workloads.Use) {
 
 func (r *record) Seal(ctx context.Context, tx *client.Txn) error {
 	r.held = tx != nil && link.Txn(tx).Held()
-	r.tentative = tx != nil && link.Txn(tx).Tentative()
+	r.uncommitted = tx != nil && link.Txn(tx).Uncommitted()
 	r.afterSeq = r.process.overheard.seq
 	r.early = r.process.coord.Stats().Early
 	for _, receipt := range r.seal() {
@@ -174,7 +174,7 @@ func (r *record) End(result workloads.Result) {
 		return
 	}
 	r.s.checkEarly(r.process.coord.Coordinator)
-	r.checkRights(result)
+	r.checkPermissions(result)
 	r.checkConflict(result.Err)
 	if result.Queried && result.Outcome != check.Unknown {
 		r.s.c.situations[mergedAsked]++
@@ -305,7 +305,7 @@ func (r *record) checkConflict(err error) {
 func (r *record) countCommit() {
 	switch count := r.s.c.situations; {
 	case !r.sealed || len(r.uses) == 0:
-	case r.tentative:
+	case r.uncommitted:
 		count[pipelinedCommit]++
 	case r.held && len(r.written) > 0:
 		count[heldWrote]++

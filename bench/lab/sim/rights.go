@@ -28,7 +28,7 @@ import (
 // settleWait is [rights.ConfirmedFor] by the slowest clock.
 const settleWait = rights.ConfirmedFor * 1000 / (1000 - maxRate)
 
-// Situations of rights. Those of denials are the kind of call and deniedCall.
+// Situations of permissions. Those of denials are the kind of call and deniedCall.
 const (
 	deniedCall    = " denied"
 	deniedRevoked = "denial of a revoked credential"
@@ -64,7 +64,7 @@ func (n need) notIn(r rights.Record) bool { return !n.in(r) }
 type call struct {
 	kind  string
 	needs []need
-	// current says that a success must show the rights since the start of the call.
+	// current says that a success must show the permissions since the start of the call.
 	current bool
 }
 
@@ -98,7 +98,7 @@ func (r *record) callOf(u workloads.Use) call {
 	return k
 }
 
-// checkAllowed compares an answer with the rights of its user.
+// checkAllowed compares an answer with the permissions of its user.
 func (r *record) checkAllowed(u workloads.Use) {
 	if id := r.process.credential; id != 0 {
 		k := r.callOf(u)
@@ -106,8 +106,8 @@ func (r *record) checkAllowed(u workloads.Use) {
 	}
 }
 
-// checkRights compares the end of a transaction with the rights of its user.
-func (r *record) checkRights(result workloads.Result) {
+// checkPermissions compares the end of a transaction with the permissions of its user.
+func (r *record) checkPermissions(result workloads.Result) {
 	id := r.process.credential
 	if id == 0 {
 		return
@@ -160,8 +160,9 @@ func (a *admin) possible(id wire.CredentialID, shards []wire.ShardID, since wire
 	return all[oldest-1:]
 }
 
-// explainSuccess returns an error if no rights of a credential explain that a call has succeeded.
-// A value says something only about its own need, because shards answer at different times.
+// explainSuccess returns an error if no permissions of a credential explain that a call has
+// succeeded. A value says something only about its own need, because shards answer at different
+// times.
 func (a *admin) explainSuccess(id wire.CredentialID, k call, start wire.Time) error {
 	racing := false
 	for _, n := range k.needs {
@@ -181,7 +182,7 @@ func (a *admin) explainSuccess(id wire.CredentialID, k call, start wire.Time) er
 	return nil
 }
 
-// explainDenial returns an error if no rights of a credential explain that a call was denied.
+// explainDenial returns an error if no permissions of a credential explain that a call was denied.
 func (a *admin) explainDenial(id wire.CredentialID, k call, start wire.Time, denial *client.Error) error {
 	count := a.s.c.situations
 	if strings.Contains(denial.Error(), "revoked") && a.wanted.Get(id).Revoked {

@@ -62,7 +62,7 @@ func Situations(loss bool) (all []Situation) {
 		readOnlyOneRound, readOnlyValidated, readOnlyInSteps, scanOneRound, readByClient, readDeposed,
 		sharedRead, sharedSkipped, sharedOverdue, mergedCommit, mergedAcross, mergedSum, mergedResent, mergedLeft, mergedAsked,
 		lastCommit, pipelinedCommit, withdrawnByClient, withdrawnVote, lastReleaseRun,
-		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastMoment, pastTooOld, pastAbandons,
+		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastTimestamp, pastTooOld, pastAbandons,
 		kernelAlone, kernelFencedBetween, kernelFenceFound, kernelGapResumed, kernelFullResumed, kernelSwitched, kernelDetached,
 		kernelClaimed, kernelClaimLost, kernelPlain, kernelStored, kernelRecorded, kernelCounted, kernelBroadcast, kernelFences, kernelExhausted,
 	), within(late, bootstrappedLate, viewDeposed, viewVoteFound))

@@ -22,13 +22,13 @@ import (
 
 // Situations of snapshot reads.
 const (
-	pastRead     = "snapshot read"
-	pastReread   = "snapshot read, repeated"
-	pastScan     = "snapshot scan"
-	pastOwn      = "snapshot read at a commit time"
-	pastMoment   = "snapshot read at a time that the shards chose"
-	pastTooOld   = "snapshot read of a deleted version"
-	pastAbandons = "snapshot read, cancelled"
+	pastRead      = "snapshot read"
+	pastReread    = "snapshot read, repeated"
+	pastScan      = "snapshot scan"
+	pastOwn       = "snapshot read at a commit time"
+	pastTimestamp = "snapshot read at a time that the shards chose"
+	pastTooOld    = "snapshot read of a deleted version"
+	pastAbandons  = "snapshot read, cancelled"
 )
 
 // proof is a committed transaction and its commit time.
@@ -177,7 +177,7 @@ func (h *historian) recallNow(ctx context.Context) error {
 	if at := timestampOf(now.Time()); at <= before {
 		h.Violation("a snapshot at %d is older than a commit at %d", at, before)
 	}
-	h.s.c.situations[pastMoment]++
+	h.s.c.situations[pastTimestamp]++
 	h.kept = now
 	return h.recallAccounts(ctx, now)
 }

@@ -35,7 +35,7 @@ func (c *cluster) compareStates(s *hosted, op wire.Op) {
 // carriesRival reports whether a replica may have another state after an op than the one that was
 // reached in a view.
 //
-// With asynchronous journals, a power cut can take a whole view: the leader of view v has an entry
+// With asynchronous journals, a power loss can take a whole view: the leader of view v has an entry
 // on its disk alone, the others choose another one for that op in a later view, and all lose power
 // before that view is on their disks. The shard then begins a new generation with the log of v, and
 // applies its end, which was never chosen. That is the rule of a cold start: up to f disks may be

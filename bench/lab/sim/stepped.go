@@ -162,7 +162,8 @@ func (e *steppedEngine) promised(key []byte) bool {
 	})
 }
 
-// unsure reports whether an op is at or after a commit as the last participant that the disks lack.
-func (e *steppedEngine) unsure(op wire.Op) bool {
+// notDurable reports whether an op is at or after a commit as the last participant that the disks
+// lack.
+func (e *steppedEngine) notDurable(op wire.Op) bool {
 	return slices.ContainsFunc(e.commits, func(c lastCommitOps) bool { return op >= c.through && c.from > e.Core().DiskOp() })
 }

@@ -20,7 +20,7 @@ const (
 // tap reads all that processes send in a run with access control. It checks that
 //
 //   - a salt and a counter, which determine frame key and nonce, stand for one ciphertext;
-//   - a body is in clear only if its node's encryption is off, or its client has not logged in;
+//   - a body is in plaintext only if its node's encryption is off, or its client has not logged in;
 //   - no encrypted frame shows the marked key;
 //   - two reads for a kernel have no equal tags, and two of its answers no equal parts.
 type tap struct {

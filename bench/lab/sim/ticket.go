@@ -13,7 +13,7 @@ import (
 type ticket struct {
 	c          *cluster
 	credential wire.CredentialID
-	cipher     *seal.Cipher // nil while the process works in clear
+	cipher     *seal.Cipher // nil while the process works in plaintext
 	logins     []seal.Login // the current one, and the one before
 	at         wire.Time
 }

@@ -29,16 +29,16 @@ const (
 // keptPrefixes are those that no user loses. Nobody gets marked keys.
 var keptPrefixes = []string{receiptPrefix, lockPrefix, scratchPrefix}
 
-// fullRights lets a user run the workload.
-func fullRights() rights.Rights {
-	return rights.Rights{Write: append([]string{keyPrefix + "/", expiringPrefix, tickets}, keptPrefixes...)}
+// fullPermissions lets a user run the workload.
+func fullPermissions() rights.Permissions {
+	return rights.Permissions{Write: append([]string{keyPrefix + "/", expiringPrefix, tickets}, keptPrefixes...)}
 }
 
-func hasFullRights(r *rights.Record) bool { return slices.Equal(r.Write, fullRights().Write) }
+func hasFullPermissions(r *rights.Record) bool { return slices.Equal(r.Write, fullPermissions().Write) }
 
-// narrowRights draws a part of the full rights. Some kinds of keys have several prefixes, so that a
-// transaction can have allowed and denied keys of one kind.
-func (a *admin) narrowRights() rights.Rights {
+// narrowPermissions draws a part of the full permissions. Some kinds of keys have several prefixes,
+// so that a transaction can have allowed and denied keys of one kind.
+func (a *admin) narrowPermissions() rights.Permissions {
 	w, k := a.s.w, a.s.plan().keys()
 	prefixes := slices.Concat([]string{expiringPrefix, tickets},
 		k.Many(workloads.Register, min(k.Registers, 8)), k.Many(workloads.Cell, k.Cells), k.Many(workloads.Own, 2*k.OwnPairs))
@@ -48,7 +48,7 @@ func (a *admin) narrowRights() rights.Rights {
 	} {
 		prefixes = append(prefixes, k.Key(kind))
 	}
-	has := rights.Rights{Write: slices.Clone(keptPrefixes)}
+	has := rights.Permissions{Write: slices.Clone(keptPrefixes)}
 	lost := []float64{0.1, 0.3, 1}[w.rand.Intn(3)]
 	for _, p := range prefixes {
 		if !w.chance(lost) {
@@ -119,7 +119,7 @@ func (a *admin) later() {
 	a.s.w.after(a.s.w.between(0, 100*wire.Millisecond+a.s.pauses()/2), a.command)
 }
 
-// command makes a change and sends it. After the faults it gives all users their full rights.
+// command makes a change and sends it. After the faults it gives all users their full permissions.
 func (a *admin) command() {
 	s, c := a.s, a.s.c
 	ready := len(a.newest) > 0 || !slices.ContainsFunc(c.liveShards(), func(shard []*hosted) bool {
@@ -128,8 +128,8 @@ func (a *admin) command() {
 	switch {
 	case s.healed:
 		for user := range len(a.newest) {
-			if r := a.wanted.Get(a.newest[user]); !hasFullRights(r) {
-				a.set(r, func(r *rights.Record) { r.Rights = fullRights() })
+			if r := a.wanted.Get(a.newest[user]); !hasFullPermissions(r) {
+				a.set(r, func(r *rights.Record) { r.Permissions = fullPermissions() })
 			}
 		}
 		if a.finished = !slices.ContainsFunc(c.shardIDs(), func(g wire.ShardID) bool { return len(a.lacking(g)) > 0 }); a.finished {
@@ -138,7 +138,7 @@ func (a *admin) command() {
 	case !ready:
 	case len(a.newest) == 0:
 		for user := range s.plan().Clients + 1 {
-			a.add(user, fullRights())
+			a.add(user, fullPermissions())
 		}
 	default:
 		a.change()
@@ -147,7 +147,7 @@ func (a *admin) command() {
 }
 
 // add gives a user a new credential.
-func (a *admin) add(user int, has rights.Rights) {
+func (a *admin) add(user int, has rights.Permissions) {
 	secret := binary.LittleEndian.AppendUint64(make([]byte, wire.KeySize-8), a.s.w.rand.Uint64())
 	credential := login.NewCredential([wire.KeySize]byte(secret))
 	r := credential.Record(fmt.Sprint(marked, user), has)
@@ -181,13 +181,13 @@ func (a *admin) change() {
 	case a.rotated == nil && w.chance(0.2):
 		count[userRotated]++
 		a.rotated = r
-		a.add(user, r.Rights)
-	case !hasFullRights(r):
+		a.add(user, r.Permissions)
+	case !hasFullPermissions(r):
 		count[userWidened]++
-		a.set(r, func(r *rights.Record) { r.Rights = fullRights() })
+		a.set(r, func(r *rights.Record) { r.Permissions = fullPermissions() })
 	default:
 		count[userNarrowed]++
-		a.set(r, func(r *rights.Record) { r.Rights = a.narrowRights() })
+		a.set(r, func(r *rights.Record) { r.Permissions = a.narrowPermissions() })
 	}
 }
 
@@ -251,13 +251,13 @@ func (a *admin) inherit(target, source wire.ShardID, released wire.Time) {
 	}
 }
 
-// staysDefault reports whether a client gets no credential, so that it can work in clear.
+// staysDefault reports whether a client gets no credential, so that it can work in plaintext.
 func (a *admin) staysDefault(user int) bool {
 	return user == 1 && (a.s.plan().Roll == RollUp || a.s.plan().Roll == RollDown)
 }
 
 // tableAt returns what a shard had confirmed at some time. An accepted loss takes confirmed
-// records, and a power cut must not.
+// records, and a power loss must not.
 func (a *admin) tableAt(g wire.ShardID, at wire.Time) rights.Table {
 	for _, k := range slices.Backward(a.confirmed[g]) {
 		if k.at <= at && (a.s.ledger != nil || k.generation == a.s.c.epochs[g].Generation()) {

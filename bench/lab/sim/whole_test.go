@@ -11,7 +11,7 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// scripts aim a power cut at the moments in which a shard could lose what it has told others. The
+// scripts aim a power loss at the moments in which a shard could lose what it has told others. The
 // disks of shard 0 hang, then its three hosts lose power. The other two hosts keep running.
 var scripts = map[string]func(*powerLoss){
 	// Here all hosts lose power, and only those of the shard return. All with a majority serve.
@@ -56,7 +56,7 @@ func runScript(name string, seed int64) error {
 	return err
 }
 
-func TestLastMomentOfOneShard(t *testing.T) {
+func TestLastTimestampOfOneShard(t *testing.T) {
 	for name := range scripts {
 		if err := runScript(name, 1); err != nil {
 			t.Errorf("%s: %v", name, err)

@@ -29,10 +29,10 @@ const (
 	guestPause = 2 * time.Millisecond
 )
 
-// loadPrefixes begin all keys of the load: those of histories, of YCSB, and of power cuts.
+// loadPrefixes begin all keys of the load: those of histories, of YCSB, and of power losses.
 var loadPrefixes = []string{"t", "{t", "user", runner.Prefix, roundsPrefix, unusedPrefix}
 
-// prepareAccess gives the load a credential with limited rights.
+// prepareAccess gives the load a credential with limited permissions.
 func (r *run) prepareAccess(ctx context.Context) (err error) {
 	if err := r.lab.AddUser(ctx, loadUser, loadPrefixes...); err != nil {
 		return err
@@ -41,8 +41,8 @@ func (r *run) prepareAccess(ctx context.Context) (err error) {
 	return err
 }
 
-// admitGuests starts the process that grants and revokes rights during a round, and returns the
-// function that stops it.
+// admitGuests starts the process that grants and revokes permissions during a round, and returns
+// the function that stops it.
 func (r *run) admitGuests(ctx context.Context) (stop func() error, err error) {
 	p, err := r.launch(ctx, task{Access: &accessTask{Cluster: r.admin, Program: r.lab.Program(), Dir: r.dir, Round: len(r.rounds),
 		Patience: r.Plan.patience(restTime)}})
@@ -55,7 +55,7 @@ func (r *run) admitGuests(ctx context.Context) (stop func() error, err error) {
 }
 
 // accessTask is the task of the client process that adds one user after the other, changes its
-// rights and revokes them. After each step it tries what the user may do, and what it may not.
+// permissions and revokes them. After each step it tries what the user may do, and what it may not.
 type accessTask struct {
 	// Cluster has the key of the user "default".
 	Cluster history.Cluster `json:"cluster"`
@@ -108,7 +108,7 @@ func (t *accessTask) visit(ctx context.Context, name string) error {
 	if err := t.try(ctx, db, first, guestPrefix+"nobody/"); err != nil {
 		return err
 	}
-	// The rights of the load change, too, while it has proposals under way.
+	// The permissions of the load change, too, while it has proposals under way.
 	args := []string{"set", loadUser, "--read", first}
 	for _, p := range loadPrefixes {
 		args = append(args, "--write", p)
@@ -173,7 +173,7 @@ func watchUntilDenied(ctx context.Context, db *client.Client, prefix string) err
 		switch {
 		case errors.Is(err, client.ErrDenied):
 			return nil
-		case errors.Is(err, client.ErrTooOld): // a power cut
+		case errors.Is(err, client.ErrTooOld): // a power loss
 			return client.ErrDataLoss
 		case err != nil:
 			return err

@@ -24,7 +24,7 @@ const ClientsCommand = "torture-clients"
 type task struct {
 	Load *loadTask `json:"load,omitempty"`
 	Last *lastTask `json:"last,omitempty"`
-	// Ledger does one of these in a round with power cuts.
+	// Ledger does one of these in a round with power losses.
 	Ledger *ledgerTask `json:"ledger,omitempty"`
 	// Count and Watch are those of a run with changes.
 	Count *countTask `json:"count,omitempty"`

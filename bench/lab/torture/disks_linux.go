@@ -78,7 +78,7 @@ func fillDisk(disk string) error {
 	return nil
 }
 
-// emptyDisk frees the space again. A power cut must not undo that, or the node could not start.
+// emptyDisk frees the space again. A power loss must not undo that, or the node could not start.
 func emptyDisk(disk string) error {
 	return errors.Join(os.Remove(filepath.Join(disk, filler)), fsync.Dir(disk))
 }

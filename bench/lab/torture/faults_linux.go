@@ -72,7 +72,7 @@ func (n *nemesis) replaceClients(ctx context.Context) bool {
 	return false
 }
 
-// killAll kills all nodes at once, perhaps with a power cut, and restarts them.
+// killAll kills all nodes at once, perhaps with a power loss, and restarts them.
 func (n *nemesis) killAll(ctx context.Context, s Fault) (bool, error) {
 	return n.restartAll(ctx, s, func() error { return nil })
 }

@@ -16,10 +16,10 @@ import (
 
 const (
 	settleTime, measureTime = 4 * time.Second, 2 * time.Second
-	// servedShare is the least ratio of a sick leader to a sick follower.
+	// servedShare is the least ratio of a degraded leader to a degraded follower.
 	servedShare = 0.8
-	// measurements is how often a sick leader may miss that. On a busy machine its followers are
-	// slow at times, too, and it rightly stays.
+	// measurements is how often a degraded leader may miss that. On a busy machine its followers
+	// are slow at times, too, and it rightly stays.
 	measurements = 15
 )
 
@@ -46,7 +46,7 @@ func (r *run) limp(ctx context.Context, f Fault) error {
 	return errors.Join(n.restart(ctx, Fault{Kind: Kill}, node), r.lab.AwaitNode(ctx, node))
 }
 
-// judgeService compares what is served with what would be if a sick node only followed.
+// judgeService compares what is served with what would be if a degraded node only followed.
 func (r *run) judgeService(ctx context.Context, node int, s Service) (err error) {
 	s.Leading, _ = r.serve(ctx, s.Offered, settleTime) // after an error that is 0
 	best, leads := s.Leading, r.leadsAny(ctx, node)

@@ -12,9 +12,9 @@ import (
 	"github.com/anodekv/anode/bench/check"
 )
 
-// A power cut may take acknowledged transactions, so the checkers of histories do not fit. Instead,
-// a transaction writes a receipt in each of its shards: a key that nobody else uses. The receipts
-// that are there in the end show the true outcome, also if the client was killed.
+// A power loss may take acknowledged transactions, so the checkers of histories do not fit.
+// Instead, a transaction writes a receipt in each of its shards: a key that nobody else uses. The
+// receipts that are there in the end show the true outcome, also if the client was killed.
 
 // receipt is the value of all receipts of one transaction.
 type receipt struct {
@@ -45,7 +45,7 @@ type entry struct {
 	Returned int64 `json:"returned"`
 }
 
-// ledger has what is known after a round with power cuts.
+// ledger has what is known after a round with power losses.
 type ledger struct {
 	Entries []entry `json:"entries"`
 	// Stored has the keys of the round.

@@ -28,7 +28,7 @@ const (
 	ledgerTimeout = 500 * time.Millisecond
 )
 
-// ledgerTask is the task of a client process in a round with power cuts.
+// ledgerTask is the task of a client process in a round with power losses.
 type ledgerTask struct {
 	Cluster history.Cluster `json:"cluster"`
 	// Prefix is that of all keys.
@@ -237,7 +237,7 @@ func (l *ledgerLoad) enter(db *client.Client, keys []string, commit func() error
 	return unexpected(err)
 }
 
-// unexpected returns an error unless a power cut or a conflict explains it.
+// unexpected returns an error unless a power loss or a conflict explains it.
 func unexpected(err error) error {
 	for _, usual := range []error{client.ErrConflict, client.ErrOutcomeUnknown, client.ErrUnavailable, client.ErrDataLoss, client.ErrOverloaded, context.DeadlineExceeded} {
 		if errors.Is(err, usual) {

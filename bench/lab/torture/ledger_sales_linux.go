@@ -17,7 +17,7 @@ import (
 
 const (
 	// salesPrefix begins the keys of the sales, which all rounds share. So later audits also find a
-	// sale that a power cut has split.
+	// sale that a power loss has split.
 	salesPrefix = "sales/"
 	// In a rush, each of the sellers makes salesOfARush transactions.
 	sellers, salesOfARush = 5, 8

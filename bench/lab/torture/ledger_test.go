@@ -11,7 +11,7 @@ import (
 )
 
 // newLedger returns a correct round. Shard 0 has acknowledged a put every 10 ms, and has lost those
-// of the last 50 ms before a power cut at 1 s. Two transfers over shards 0 and 1 have survived.
+// of the last 50 ms before a power loss at 1 s. Two transfers over shards 0 and 1 have survived.
 func newLedger() *ledger {
 	l := &ledger{Cuts: []int64{int64(time.Second)}, Windows: map[int]int{0: 1}, Window: 100 * time.Millisecond, Stored: map[string]string{
 		"a0": `{"keys":["a0","a1"]}`, "a1": `{"keys":["a0","a1"]}`,

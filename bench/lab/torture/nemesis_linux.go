@@ -43,7 +43,7 @@ type nemesis struct {
 	// killClients kills a client process and starts another.
 	killClients func()
 	backups     *backups
-	// outage is held during power cuts that take data, and during changes that exclude them.
+	// outage is held during power losses that take data, and during changes that exclude them.
 	outage sync.Mutex
 	// allRestarted is when all nodes were last down at once, in nanoseconds of Unix time.
 	allRestarted atomic.Int64

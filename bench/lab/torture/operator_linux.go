@@ -210,7 +210,7 @@ func (o *operator) erase(node int) error {
 }
 
 // without kills a node, and calls f while the node counts as lost. It returns when no node does.
-// A power cut in that time could take more than the durability allows, so there is none.
+// A power loss in that time could take more than the durability allows, so there is none.
 func (o *operator) without(ctx context.Context, f func(node int) error) error {
 	o.outage.Lock()
 	defer o.outage.Unlock()

@@ -113,7 +113,7 @@ func (o *outages) begin(ctx context.Context) (err error) {
 		if o.Plan.Durability == server.Sync {
 			continue
 		}
-		if rings := ringsOf(s.Bootstrap, s.Node); len(rings) < len(s.Replicas) { // a power cut would take nothing
+		if rings := ringsOf(s.Bootstrap, s.Node); len(rings) < len(s.Replicas) { // a power loss would take nothing
 			return fmt.Errorf("node %s has %d replicas, and only the rings %q are found", s.Node, len(s.Replicas), rings)
 		}
 	}

@@ -96,7 +96,7 @@ func TestPowerCutsLoseWholeTransactions(t *testing.T) {
 	t.Logf("%d writes were rolled back", rolledBack)
 }
 
-// awaitCheckpoints waits until all nodes have a complete copy on disk. After a power cut, a shard
+// awaitCheckpoints waits until all nodes have a complete copy on disk. After a power loss, a shard
 // that fails again before that can lose more than its last moment.
 func awaitCheckpoints(t *testing.T, l *netns.Lab) {
 	t.Helper()
@@ -232,7 +232,7 @@ func transfer(t *testing.T, key []byte) {
 }
 
 // checkWindow compares the balance of an account with the transfers to it that were acknowledged
-// before the power cut. They took both shards, so each shard must have stopped them when its disks
+// before the power loss. They took both shards, so each shard must have stopped them when its disks
 // were behind by the loss window. It returns the emptied file for the next transfers: each line has
 // the new balance, and when the call began and returned.
 func checkWindow(t *testing.T, file string, balance int) *os.File {

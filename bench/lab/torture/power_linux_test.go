@@ -29,7 +29,7 @@ func newDisk(t *testing.T) string {
 	return filepath.Join(dir, "n0")
 }
 
-// A power cut does not bring back the file that has filled a disk.
+// A power loss does not bring back the file that has filled a disk.
 func TestEmptiedDiskStaysEmpty(t *testing.T) {
 	disk := newDisk(t)
 	if err := errors.Join(fillDisk(disk), fsync.Dir(disk), emptyDisk(disk), cutPower(disk), restorePower(disk)); err != nil {
@@ -66,7 +66,7 @@ func TestPowerCutLosesWhatIsNotSynced(t *testing.T) {
 	}
 }
 
-// A disk works again after a power cut, although another program has kept its mount.
+// A disk works again after a power loss, although another program has kept its mount.
 func TestPowerReturnsBesideAPrivateNamespace(t *testing.T) {
 	disk := newDisk(t)
 	other := exec.Command("cat")

@@ -83,7 +83,7 @@ func oddKeys(t *testing.T) string {
 	return lacks(logged(t, func(l *Log) {
 		l.Denied(billing, "Read", []byte("é\xff\x7f\n\u202e"))
 		l.Denied(billing, "Read", bytes.Repeat([]byte("k"), 4096))
-		l.UserChanged(billing, &rights.Record{Name: "u", Rights: rights.Rights{Read: []string{"", "\xff"}}, PSK: [32]byte{211}})
+		l.UserChanged(billing, &rights.Record{Name: "u", Permissions: rights.Permissions{Read: []string{"", "\xff"}}, PSK: [32]byte{211}})
 	}), map[string]int{`"key":"é\\xff\\x7f\\n\\u202e"`: 1, `"key":"` + strings.Repeat("k", MaxText) + `..."`: 1, `"read":"[\"\" \"\\xff\"]"`: 1, "211": 0})
 }
 

@@ -2,9 +2,9 @@
 // It resolves addresses, proves its own, logs in, and returns authentic answers. It has no timer
 // and no receive loop: the caller chooses whom to ask, receives, and repeats its questions.
 //
-// A client begins in clear, with a question that contains no data. It logs in when a node says that
-// its encryption is not off, or that it cannot read a request. After a login it sends nothing in
-// clear, and believes nothing in clear.
+// A client begins in plaintext, with a question that contains no data. It logs in when a node says
+// that its encryption is not off, or that it cannot read a request. After a login it sends nothing
+// in clear, and believes nothing in plaintext.
 package baseport
 
 import (
@@ -62,7 +62,7 @@ func New(conn transport.Conn, keys wire.Keys) *Client {
 }
 
 // Follow says that the caller has found its cluster, whose bootstrap number may still be 0. If that
-// begins to encrypt later, the client goes on in clear until it has a login.
+// begins to encrypt later, the client goes on in plaintext until it has a login.
 func (c *Client) Follow(bootstrap uint64) { c.following, c.bootstrap = true, bootstrap }
 
 // Proof returns the latest proof of the client's address. Replicas accept it, too.
@@ -163,7 +163,7 @@ func (c *Client) Read(in *transport.Datagram) Answer {
 		}
 		a.Frames = append(a.Frames, f)
 	})
-	if bad == transport.RejectMAC && c.Login() == nil { // otherwise it may be a late answer in clear
+	if bad == transport.RejectMAC && c.Login() == nil { // otherwise it may be a late answer in plaintext
 		a.Err = ErrOtherKey
 	}
 	return a

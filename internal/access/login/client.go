@@ -190,7 +190,7 @@ func (c *Client) usable(g *Grant, byAlso bool) bool {
 }
 
 // Outdates reports whether the header of an Unreadable is about the present login of a cipher, or
-// about a request in clear if that is nil.
+// about a request in plaintext if that is nil.
 func Outdates(h *wire.Header, c *seal.Cipher) bool { return uint64(h.Op) == c.Keys().Ticket().Random }
 
 // ModeOf returns the mode of the node that has sent an answer from its base port. Versions without

@@ -5,7 +5,7 @@
 // An attacker can drop, forge and replay frames. These rules answer that:
 //
 //   - A node that joins checks its mode against an answer to its nonce, under the replica key.
-//     Otherwise a recorded Challenge could make it serve in clear.
+//     Otherwise a recorded Challenge could make it serve in plaintext.
 //   - The user "default" gets its ticket under the master of the client key that it has shown.
 //     Otherwise the old key would buy a ticket that outlives a change of keys.
 //   - Unreadable, a bare header by which a node says that it has no key for a request, only starts
@@ -56,8 +56,8 @@ func IDOf(secret [wire.KeySize]byte) wire.CredentialID {
 }
 
 // Record returns the first record of the credential.
-func (c *Credential) Record(name string, r rights.Rights) rights.Record {
-	return rights.Record{ID: c.ID, Name: name, Rights: r, Version: 1, PublicKey: c.PublicKey, PSK: c.PSK}
+func (c *Credential) Record(name string, r rights.Permissions) rights.Record {
+	return rights.Record{ID: c.ID, Name: name, Permissions: r, Version: 1, PublicKey: c.PublicKey, PSK: c.PSK}
 }
 
 // Matches reports whether a record is that of the credential, revoked or not. Its time does not

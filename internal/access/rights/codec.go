@@ -21,7 +21,7 @@ func (r *Record) Encoded() Encoded {
 
 // Record returns the record, which shares no memory with e. It is not checked.
 func (e *Encoded) Record() Record {
-	return Record{e.ID, e.Name, Rights{convert[string](e.Read), convert[string](e.Write), e.Admin}, e.Version, e.Revoked, e.PublicKey, e.PSK}
+	return Record{e.ID, e.Name, Permissions{convert[string](e.Read), convert[string](e.Write), e.Admin}, e.Version, e.Revoked, e.PublicKey, e.PSK}
 }
 
 // convert returns nil for an empty list, so that equal records have the same bytes.

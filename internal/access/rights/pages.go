@@ -6,7 +6,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// ConfirmedFor is how long a leader relies on the rights in its state after its followers have
+// ConfirmedFor is how long a leader relies on the permissions in its state after its followers have
 // confirmed that it leads. That long after all shards have stored a record, no leader acts on an
 // older one, even if it was deposed and does not know.
 const ConfirmedFor = 250 * wire.Millisecond

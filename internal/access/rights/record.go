@@ -21,12 +21,13 @@ const (
 )
 
 // Record is what a cluster stores about one credential. A user has several while one is rotated.
-// The methods that check rights accept nil, an unknown credential. Like a revoked one it has none.
+// The methods that check permissions accept nil, an unknown credential. Like a revoked one it has
+// none.
 type Record struct {
 	ID   wire.CredentialID
 	Name string
-	Rights
-	// Version grows with each change of the rights.
+	Permissions
+	// Version grows with each change of the permissions.
 	Version uint64
 	// Revoked is final.
 	Revoked bool
@@ -40,15 +41,15 @@ func (r *Record) Valid() bool { return r != nil && !r.Revoked }
 // IsAdmin reports whether the credential is valid and an admin's.
 func (r *Record) IsAdmin() bool { return r.Valid() && r.Admin }
 
-// MayWrite is [Rights.MayWrite] for a valid credential.
-func (r *Record) MayWrite(key []byte) bool { return r.Valid() && r.Rights.MayWrite(key) }
+// MayWrite is [Permissions.MayWrite] for a valid credential.
+func (r *Record) MayWrite(key []byte) bool { return r.Valid() && r.Permissions.MayWrite(key) }
 
-// MayRead is [Rights.MayRead] for a valid credential.
-func (r *Record) MayRead(key []byte) bool { return r.Valid() && r.Rights.MayRead(key) }
+// MayRead is [Permissions.MayRead] for a valid credential.
+func (r *Record) MayRead(key []byte) bool { return r.Valid() && r.Permissions.MayRead(key) }
 
-// MayReadRange is [Rights.MayReadRange] for a valid credential.
+// MayReadRange is [Permissions.MayReadRange] for a valid credential.
 func (r *Record) MayReadRange(start, end []byte) bool {
-	return r.Valid() && r.Rights.MayReadRange(start, end)
+	return r.Valid() && r.Permissions.MayReadRange(start, end)
 }
 
 // Denial says that the user may not do something, such as `write "key"`. The format must quote
@@ -107,7 +108,7 @@ func (r *Record) Check() error {
 	if r.ID == 0 {
 		return fmt.Errorf("user %q: the credential ID 0 belongs to the user %q", r.Name, DefaultUser)
 	}
-	if err := r.Rights.Check(); err != nil {
+	if err := r.Permissions.Check(); err != nil {
 		return fmt.Errorf("user %q: %w", r.Name, err)
 	}
 	return nil
@@ -139,7 +140,7 @@ func CheckSpelling(of, name string) error {
 }
 
 // Check returns an error if a prefix is invalid, or if there are too many.
-func (r *Rights) Check() error {
+func (r *Permissions) Check() error {
 	all, size := slices.Concat(r.Read, r.Write), 0
 	for _, p := range all {
 		if strings.HasPrefix(p, "\x00") {

@@ -45,16 +45,16 @@ func TestScenarios(t *testing.T) {
 }
 
 func prefixesCoverKeys() {
-	r := &Record{Rights: Rights{Read: []string{"price/"}, Write: []string{"bill/", "tax"}}}
+	r := &Record{Permissions: Permissions{Read: []string{"price/"}, Write: []string{"bill/", "tax"}}}
 	for key, want := range map[string]string{
 		"bill/": "rw", "bill/1": "rw", "taxes": "rw", "price/1": "r", "bill": "", "bill0": "", "xbill/": "", "\x00bill/": "", "": "",
 	} {
 		read, write := r.MayRead([]byte(key)), r.MayWrite([]byte(key))
 		expect(read == strings.Contains(want, "r") && write == strings.Contains(want, "w"), "%q: read %v, write %v", key, read, write)
 	}
-	all := &Record{Rights: Rights{Write: []string{""}}}
+	all := &Record{Permissions: Permissions{Write: []string{""}}}
 	expect(all.MayWrite([]byte("\x00e")) && !all.IsAdmin(), "the empty prefix covers reserved keys, and makes no admin")
-	for _, r := range []*Record{nil, {Rights: All, Revoked: true}} {
+	for _, r := range []*Record{nil, {Permissions: All, Revoked: true}} {
 		key := []byte("k")
 		expect(!r.Valid() && !r.IsAdmin() && !r.MayRead(key) && !r.MayWrite(key) && !r.MayReadRange(key, nil), "%+v has rights", r)
 	}
@@ -69,7 +69,7 @@ func onePrefixCoversARange() {
 		}
 	}
 	for _, prefix := range []string{"", "a", "ab", "a\x00", "a\xff", "\xff", "\xff\xff", "\xffa"} {
-		r := Rights{Read: []string{prefix}}
+		r := Permissions{Read: []string{prefix}}
 		for _, start := range words[:31] {
 			for _, end := range words[:31] {
 				if end != "" && start >= end {
@@ -84,13 +84,13 @@ func onePrefixCoversARange() {
 			}
 		}
 	}
-	two := Rights{Read: []string{"a"}, Write: []string{"b"}}
+	two := Permissions{Read: []string{"a"}, Write: []string{"b"}}
 	expect(two.MayReadRange([]byte("b"), []byte("c")) && !two.MayReadRange([]byte("a"), []byte("c")), "two prefixes cover one range")
 }
 
 func aRevocationIsFinal() {
 	revoked := Record{ID: 1, Name: "a", Version: 1, Revoked: true}
-	later := Record{ID: 1, Name: "a", Version: 9, Rights: All}
+	later := Record{ID: 1, Name: "a", Version: 9, Permissions: All}
 	expect(Table{}.Merge(revoked, later).Get(1).Revoked && Table{}.Merge(later, revoked).Get(1).Revoked, "a higher version brings a credential back")
 	expect(Table{}.Merge(later, Record{ID: 1, Name: "a", Version: 8}).Get(1).Admin, "an older version wins")
 }
@@ -100,7 +100,7 @@ func theOrderDoesNotMatter() {
 	var records []Record
 	for i := range 60 {
 		records = append(records, Record{ID: wire.CredentialID(1 + i%6), Name: "a", Version: rng.Uint64N(2), Revoked: i%30 == 0,
-			Rights: Rights{Read: []string{fmt.Sprint(i)}}})
+			Permissions: Permissions{Read: []string{fmt.Sprint(i)}}})
 	}
 	want := Table{}.Merge(records...)
 	expect(want.Len() == 6 && want.Valid() == 5, "%d records, %d valid", want.Len(), want.Valid())
@@ -145,7 +145,7 @@ func aRevocationFindsRoom() {
 
 func invalidRecordsAreRefused() {
 	good := Record{ID: 1, Name: "a.B_9-x@y", Version: 3, PublicKey: [32]byte{1}, PSK: [32]byte{31: 2},
-		Rights: Rights{Read: []string{"", "\xff\x00"}, Write: []string{strings.Repeat("w", MaxPrefixBytes-2)}, Admin: true}}
+		Permissions: Permissions{Read: []string{"", "\xff\x00"}, Write: []string{strings.Repeat("w", MaxPrefixBytes-2)}, Admin: true}}
 	got, err := Decode(good.Append(nil))
 	expect(err == nil && reflect.DeepEqual(got, good), "decoded as %+v: %v", got, err)
 	_, err = Decode(good.Append(nil)[:20])
@@ -155,7 +155,7 @@ func invalidRecordsAreRefused() {
 		bad = append(bad, Record{ID: 1, Name: name})
 	}
 	for _, prefixes := range [][]string{{"\x00e"}, {strings.Repeat("w", MaxPrefixBytes), "x"}, make([]string, MaxPrefixes+1)} {
-		bad = append(bad, Record{ID: 1, Name: "a", Rights: Rights{Read: prefixes}}, Record{ID: 1, Name: "a", Rights: Rights{Write: prefixes}})
+		bad = append(bad, Record{ID: 1, Name: "a", Permissions: Permissions{Read: prefixes}}, Record{ID: 1, Name: "a", Permissions: Permissions{Write: prefixes}})
 	}
 	for _, r := range bad {
 		_, err := Decode(r.Append(nil))

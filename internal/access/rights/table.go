@@ -25,7 +25,7 @@ type Table struct {
 	digest  uint64
 }
 
-var defaultRecord = &Record{Name: DefaultUser, Rights: All}
+var defaultRecord = &Record{Name: DefaultUser, Permissions: All}
 
 func (t Table) search(id wire.CredentialID) (int, bool) {
 	return slices.BinarySearchFunc(t.records, id, func(r *Record, id wire.CredentialID) int { return cmp.Compare(r.ID, id) })

@@ -4,7 +4,7 @@ package fsync
 import "os"
 
 // Dir returns when the names in a directory are on stable storage. A sync of a file does not cover
-// its name: without this, a power cut can undo a rename, a link or a removal.
+// its name: without this, a power loss can undo a rename, a link or a removal.
 func Dir(path string) error {
 	d, err := os.Open(path)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 )
 
 // MkdirAll is [os.MkdirAll] for a private directory. It returns when the names of all new
-// directories are on stable storage. Otherwise a power cut can take a new directory, with all the
+// directories are on stable storage. Otherwise a power loss can take a new directory, with all the
 // synced files in it.
 func MkdirAll(path string) error { return mkdirAll(path, Dir) }
 

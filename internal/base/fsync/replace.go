@@ -8,14 +8,14 @@ import (
 )
 
 // File is a file that is only replaced as a whole. Readers find the old content or the new one,
-// also after a crash or a power cut. The new one is written under a name that ends with ".new".
+// also after a crash or a power loss. The new one is written under a name that ends with ".new".
 type File struct {
 	Path string
 	// In, if set, is the directory to which Path is relative.
 	In Directory
 	// Shared: all users may read the file, and several processes may replace it at the same time.
 	Shared bool
-	// Unsynced: nothing waits for the disk, so a power cut can leave any content.
+	// Unsynced: nothing waits for the disk, so a power loss can leave any content.
 	Unsynced bool
 }
 

@@ -95,7 +95,7 @@ func (t *tally) figures(kind string, measured time.Duration) Figures {
 }
 
 // Check checks the books, and sets Books and Missing. Whole transactions that are missing do not
-// make the books wrong, because a power cut may take the last ones.
+// make the books wrong, because a power loss may take the last ones.
 func (r *Report) Check(ctx context.Context, db *client.Client, timeout time.Duration) error {
 	inserted, err := r.company.check(ctx, db, r.run, timeout)
 	for began := time.Now(); err != nil && !errors.Is(err, ErrBooks); { // a shard may be starting again

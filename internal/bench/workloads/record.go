@@ -25,7 +25,7 @@ type Damage uint8
 // The degrees of Damage.
 const (
 	Intact Damage = iota
-	Cut           // a power cut has taken whole transactions
+	Cut           // a power loss has taken whole transactions
 	Lost          // acknowledged writes are missing
 	Torn          // and a shard has gone on from an old copy
 )

@@ -20,7 +20,7 @@ import (
 //
 // Most rushes are sales: each adds 1 to the total of a shop, and to one of its tills. A reader that
 // gets another total than the sum of the tills has half of a transaction, or a value that was never
-// committed. Unlike the history, that check also holds for readers of what a power cut takes.
+// committed. Unlike the history, that check also holds for readers of what a power loss takes.
 
 const (
 	// Rushes is the number of kinds of rushes.

@@ -22,7 +22,7 @@ const (
 	Read Kind = iota
 	Scan
 	Commit
-	Moment // a moment for a snapshot
+	Timestamp // a moment for a snapshot
 	Outcome
 	Watch // a round of a watch
 	Users

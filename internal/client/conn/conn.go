@@ -72,7 +72,7 @@ type Conn struct {
 	coord     *share.Coordinator
 	addrs     [][]wire.Addr // by shard and replica
 	base      *baseport.Client
-	cipher    *seal.Cipher // for replicas; nil while the client works in clear
+	cipher    *seal.Cipher // for replicas; nil while the client works in plaintext
 	token     uint64
 	pending   serial.Table[Call] // passed to the coordinator and not complete, by token
 	stats     Stats              // those that the loop counts itself
@@ -121,8 +121,8 @@ func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() 
 	if conn, ok := d.Socket.(link.Simulated); ok {
 		build = conn.NewCoordinator
 	}
-	_, cuts := d.Socket.(transport.TrainFinder)
-	return build(share.Config{DatagramBytes: cmp.Or(d.cfg.DatagramBytes, transport.LimitBytes), NoTrains: !cuts, Config: coordinator.Config{
+	_, cuts := d.Socket.(transport.GSOBatchFinder)
+	return build(share.Config{DatagramBytes: cmp.Or(d.cfg.DatagramBytes, transport.LimitBytes), NoGSOBatches: !cuts, Config: coordinator.Config{
 		Client:     txn.ClientID(max(e.Random(), 1)), // 0 is not a valid ID
 		Credential: d.Base.Login().Ticket().Credential,
 		Map:        known.Layout().Bootstrap(),

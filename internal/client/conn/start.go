@@ -51,7 +51,7 @@ func (k *Call) rank() uint64 {
 
 // classOf returns which limits of the coordinator apply to a call.
 func (c *Conn) classOf(k *Call) coordinator.Class {
-	if k.kind == Moment {
+	if k.kind == Timestamp {
 		return coordinator.ClassDelete
 	}
 	return c.coord.ClassOf(&k.Work, k.Scanned)
@@ -113,11 +113,11 @@ func (c *Conn) start(now wire.Time, k *Call) {
 		k.Users.start(now, k.token, c.coord.Coordinator)
 	case Gate:
 		k.Gate.Wanted = coordinator.SetGate(now, c.coord.Coordinator, k.token, k.Gate.Shard, k.Gate.Restore, k.Gate.Closed, &k.Gate.After)
-	case Moment:
+	case Timestamp:
 		if k.Turn != nil {
-			c.coord.MomentInTurn(now, k.token, k.Scanned, k.Turn.Rank)
+			c.coord.TimestampInTurn(now, k.token, k.Scanned, k.Turn.Rank)
 		} else {
-			c.coord.Moment(now, k.token, k.Shards)
+			c.coord.CommitTimestamp(now, k.token, k.Shards)
 		}
 	case Turn:
 		c.coord.TakeTurn(now, k.token, k.Turn)

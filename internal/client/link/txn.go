@@ -45,8 +45,8 @@ type Large interface {
 	SetRelated(prefixOf func(key string) string)
 	// Held reports whether the run reads at a held moment.
 	Held() bool
-	// Tentative reports whether the run has read a value that was only announced.
-	Tentative() bool
+	// Uncommitted reports whether the run has read a value that was only announced.
+	Uncommitted() bool
 	// WrittenTTL returns the time to live that the transaction has given to a known key, or 0.
 	WrittenTTL(key string) time.Duration
 }

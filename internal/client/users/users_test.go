@@ -83,7 +83,7 @@ func (f *fake) give(records ...rights.Record) {
 }
 
 func user(id wire.CredentialID) rights.Record {
-	return rights.Record{ID: id, Name: fmt.Sprint("u", uint64(id)), Version: 1, Rights: rights.Rights{Read: []string{"a/"}}}
+	return rights.Record{ID: id, Name: fmt.Sprint("u", uint64(id)), Version: 1, Permissions: rights.Permissions{Read: []string{"a/"}}}
 }
 
 func many(n wire.CredentialID) (all []rights.Record) {

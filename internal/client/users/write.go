@@ -14,10 +14,11 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-// ErrOff means that a node would send the secrets in user records in clear.
+// ErrOff means that a node would send the secrets in user records in plaintext.
 var ErrOff = errors.New("users need encryption on all nodes")
 
-// settleWait is how long a deposed leader may act on old rights, by a clock that is a little slow.
+// settleWait is how long a deposed leader may act on old permissions, by a clock that is a little
+// slow.
 const settleWait = time.Duration(rights.ConfirmedFor + rights.ConfirmedFor/50)
 
 // Write stores records at all shards, and also those of other shards that a shard lacks. A record

@@ -36,8 +36,8 @@ const (
 	Parts wire.Level = 8
 	// Members lets the members of a shard change.
 	Members wire.Level = 9
-	// Users brings user records and rights. Redis servers store streams, indexes of sorted sets,
-	// and databases.
+	// Users brings user records and permissions. Redis servers store streams, indexes of sorted
+	// sets, and databases.
 	Users wire.Level = 10
 	// Large brings larger values and transactions.
 	Large wire.Level = 11
@@ -47,7 +47,7 @@ const (
 	// low-water mark, and a Sweep passes over any number of locked keys. Redis servers store long
 	// fields and members.
 	Sums wire.Level = 13
-	// Whole means that all shards have Disks on disk, so that no power cut takes a part of a
+	// Whole means that all shards have Disks on disk, so that no power loss takes a part of a
 	// transaction. The low-water mark can pass an unfinished transaction, and an addition gives its
 	// expiry to a key that it creates.
 	Whole wire.Level = 14

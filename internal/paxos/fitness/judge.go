@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// A member is sick if its least delay is beyond the floor plus factor times the others' most.
+	// A member is degraded if its least delay is beyond the floor plus factor times the others'
+	// most.
 	factor = 4
 	// After a delay has changed, a survey lasts for firstSurvey periods. While the delay stays, as
 	// between regions, a short one follows after each surveyEvery periods.
@@ -64,7 +65,7 @@ func (j *judge) endPeriod(now wire.Time, m *meter) (f Findings) {
 			j.surveyed[r], j.age = seen, 0
 		}
 		if v := &j.verdicts[r]; v.Cause != None && !v.Link && (v.Cause != Distance || !j.clients.prefer(r)) {
-			f.Sick |= 1 << r
+			f.Degraded |= 1 << r
 		}
 		if j.reports[r].Resigned != None {
 			f.Resigned |= 1 << r
@@ -157,8 +158,8 @@ func (j *judge) learnLoad(self wire.ReplicaID, well bool) {
 	}
 }
 
-// successor returns the best member to replace a sick leader. One that has resigned comes last, and
-// not at all if its cause was the same. Distance alone is a reason only if the clients gain.
+// successor returns the best member to replace a degraded leader. One that has resigned comes last,
+// and not at all if its cause was the same. Distance alone is a reason only if the clients gain.
 func (j *judge) successor(m *meter, inStep func(wire.ReplicaID) bool) (best wire.ReplicaID, ok bool) {
 	own := &j.verdicts[m.Self]
 	if own.Cause == None || own.Cause == j.load {

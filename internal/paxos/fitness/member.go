@@ -6,7 +6,7 @@ const (
 	// A member that hands over is passed over for so many periods, a minute by default. That
 	// doubles when it happens again, up to maxDoublings times.
 	passOver, maxDoublings = 300, 5
-	// reportAfter is for how many periods a member is sick before an operator is told.
+	// reportAfter is for how many periods a member is degraded before an operator is told.
 	reportAfter = 2 * window
 	// maxClients bounds the clients that are counted in one period.
 	maxClients = 4096
@@ -148,7 +148,7 @@ func (m *Member) Findings() Findings { return m.findings }
 // Learn gives a follower the findings of its leader. If the fault for which it has resigned still
 // shows, so will its end. The resignation then only has to outlast a change of leader.
 func (m *Member) Learn(now wire.Time, f Findings) {
-	if r := &m.resignation; f.Sick.Has(m.Self) && now < r.until && m.own.Cause == r.cause {
+	if r := &m.resignation; f.Degraded.Has(m.Self) && now < r.until && m.own.Cause == r.cause {
 		r.until, r.doublings = now.Add(reportAfter*m.period()), 0
 	}
 	m.findings, m.learned = f, true
@@ -159,7 +159,9 @@ func (m *Member) Learn(now wire.Time, f Findings) {
 func (m *Member) Unheard() bool { return m.unheard >= window }
 
 // Avoids reports whether a member should not become the leader.
-func (m *Member) Avoids(r wire.ReplicaID) bool { return (m.findings.Sick | m.findings.Resigned).Has(r) }
+func (m *Member) Avoids(r wire.ReplicaID) bool {
+	return (m.findings.Degraded | m.findings.Resigned).Has(r)
+}
 
 // Ails reports whether this member leads, and has found a fault of its own. Whether it has a
 // successor can then change with each request of a client.

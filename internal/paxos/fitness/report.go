@@ -67,27 +67,27 @@ func (s Set) Has(r wire.ReplicaID) bool { return s&(1<<r) != 0 }
 type Findings struct {
 	// Survey asks them to probe.
 	Survey bool
-	// Sick members have a much longer delay than the others, Resigned ones have handed over
+	// Degraded members have a much longer delay than the others, Resigned ones have handed over
 	// lately, and Unheard ones have not answered for a window.
-	Sick, Resigned, Unheard Set
+	Degraded, Resigned, Unheard Set
 }
 
 // Fields codes the findings.
 func (f *Findings) Fields(c coder.Coder) []byte {
 	c.Struct(4)
 	c.Bool(&f.Survey)
-	coder.Uint(&c, &f.Sick)
+	coder.Uint(&c, &f.Degraded)
 	coder.Uint(&c, &f.Resigned)
 	coder.Uint(&c, &f.Unheard)
 	return c.End()
 }
 
-// Verdict describes a sick member for operators. It is zero for any other.
+// Verdict describes a degraded member for operators. It is zero for any other.
 type Verdict struct {
 	Cause Cause
 	// Link means that only its link to the leader is bad.
 	Link bool
-	// Delay is 0 for a member that has handed over, and has not been found sick as a follower.
+	// Delay is 0 for a member that has handed over, and has not been found degraded as a follower.
 	Delay wire.Duration
 	Since wire.Time
 }

@@ -33,8 +33,9 @@ type Config struct {
 	// Send sends a probe, or the answer to one, and forbids IP fragments. It reports false if the
 	// datagram is too large for this host's route.
 	Send func(to wire.Addr, datagram []byte) (fits bool)
-	// SendTrain, if set, sends probes of a size in one call. It reports false if that is refused.
-	SendTrain func(to wire.Addr, train []byte, each int) (sent bool)
+	// SendGSOBatch, if set, sends probes of a size in one call. It reports false if that is
+	// refused.
+	SendGSOBatch func(to wire.Addr, gsoBatch []byte, each int) (sent bool)
 	// Changed, if set, is called when a path turns out to be narrow, has another size while it is,
 	// or no longer is.
 	Changed func(to wire.Addr, now Path)
@@ -153,7 +154,7 @@ func (ps *Paths) Receive(now wire.Time, from wire.Addr, datagram []byte) (joined
 		if p := ps.find(from); p != nil && p.probe.size != 0 && p.probe.number == f.Op {
 			ps.answered(now, p, int(f.View), f.Chosen)
 		} else if p != nil {
-			p.trains.answered(f.Op)
+			p.gsoBatches.answered(f.Op)
 		}
 	}
 	return nil

@@ -41,9 +41,9 @@ type path struct {
 	known, silent bool
 	askedAt       wire.Time
 
-	probe  probe
-	trains trains
-	listed bool // in Paths.probing
+	probe      probe
+	gsoBatches gsoBatches
+	listed     bool // in Paths.probing
 	// raising is set while the largest size is probed. ceiling is the smallest size that has failed
 	// in this search, or 0.
 	raising bool
@@ -194,7 +194,7 @@ func (ps *Paths) giveUp(p *path, size int) {
 // end ends a search.
 func (ps *Paths) end(now wire.Time, p *path) {
 	p.probe.size, p.checkAt, p.Settled = 0, now.Add(p.timing.checkEvery), p.known
-	ps.probeTrains(p)
+	ps.probeGSOBatches(p)
 	if (p.Narrow || p.reported.Narrow) && p.Path != p.reported && ps.cfg.Changed != nil {
 		p.reported = p.Path
 		ps.cfg.Changed(p.to, p.Path)

@@ -26,8 +26,8 @@ var (
 	ErrForged = errors.New("seal: a frame with a valid MAC does not decrypt")
 )
 
-// Cipher encrypts and decrypts frames. One goroutine owns it. The nil Cipher sends in clear, and
-// decrypts nothing.
+// Cipher encrypts and decrypts frames. One goroutine owns it. The nil Cipher sends in plaintext,
+// and decrypts nothing.
 type Cipher struct {
 	keys  *Keys
 	salts io.Reader

@@ -217,7 +217,7 @@ func (k *Keys) Issue(id wire.CredentialID, client wire.Key, random uint64) (l Lo
 }
 
 // NoteMaster returns the key from which a node's kernel programs derive note keys. It is
-// zero if they record proposals in clear, see [Keys.CellKey].
+// zero if they record proposals in plaintext, see [Keys.CellKey].
 func (k *Keys) NoteMaster() wire.Key {
 	if k.CellKey().Zero() {
 		return wire.Key{}

@@ -85,8 +85,8 @@ func (c *Cipher) tryKeys(name keyName, raw []byte, at int) cipher.AEAD {
 }
 
 // OpenStored is like [Cipher.Open] for a frame that the kernel has stored, and leaves that
-// unchanged. It overwrites *memory, into which the body points. A frame in clear is returned as it
-// is. The error is [ErrKey] or [ErrForged].
+// unchanged. It overwrites *memory, into which the body points. A frame in plaintext is returned as
+// it is. The error is [ErrKey] or [ErrForged].
 func (c *Cipher) OpenStored(stored wire.Frame, memory *[]byte) (wire.Frame, error) {
 	if stored.Flags&wire.FlagEncrypted == 0 {
 		return stored, nil

@@ -33,7 +33,7 @@ type Sender struct {
 	bytes        uint64
 }
 
-// Sender returns what encrypts f, or nil if f travels in clear. The result is for one frame.
+// Sender returns what encrypts f, or nil if f travels in plaintext. The result is for one frame.
 //
 // A frame with a ticket is encrypted, or not sent at all. A client uses its current login for
 // frames without a ticket, except for the login itself.

@@ -135,7 +135,7 @@ func (c *Core) answer(wall int64, question *Message) {
 	case question.Bytes == 0:
 	case !known && !c.cfg.Proofs.Valid(from, wall, question.Chosen):
 		proof := &directory.News{Proof: c.cfg.Proofs.For(from, wall)}
-		if len(wire.AppendValue(nil, proof))+c.cfg.Overhead <= question.Bytes { // it may have come in clear
+		if len(wire.AppendValue(nil, proof))+c.cfg.Overhead <= question.Bytes { // it may have come in plaintext
 			reply.News = proof
 		}
 	case got.Disk == 0:

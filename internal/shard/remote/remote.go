@@ -361,7 +361,8 @@ func (v *visit) answered(t *target, reply *wire.Frame, bootstrap uint64) {
 	}
 }
 
-// WeakerError says that a node would send or serve in clear what all nodes of its cluster encrypt.
+// WeakerError says that a node would send or serve in plaintext what all nodes of its cluster
+// encrypt.
 type WeakerError struct{ Own, Cluster wire.Encryption }
 
 func (e *WeakerError) Error() string {

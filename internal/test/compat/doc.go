@@ -6,6 +6,6 @@
 // the same. After a release, change lastRelease in releases_test.go. testdata/COMMIT.txt lists what
 // the release offered and this tree has changed.
 //
-// apidiff compares the Go API. Data must survive a stop, a crash, a power cut, a dump and a backup.
-// One node goes back during the rolling upgrade. Programs of both builds share a lock.
+// apidiff compares the Go API. Data must survive a stop, a crash, a power loss, a dump and a
+// backup. One node goes back during the rolling upgrade. Programs of both builds share a lock.
 package compat

@@ -156,8 +156,9 @@ func (c *cluster) usesAllOffloads() {
 	c.answersReads()
 }
 
-// carriesCrowds checks that the guest sends and receives trains, and that its kernel acknowledges
-// the small puts of many callers afterwards. No offload may fail meanwhile, and no checksum.
+// carriesCrowds checks that the guest sends and receives GSO batches, and that its kernel
+// acknowledges the small puts of many callers afterwards. No offload may fail meanwhile, and no
+// checksum.
 func (c *cluster) carriesCrowds() {
 	faults := func() (all []string) {
 		for _, node := range []int{n1, n2, n3} {
@@ -202,7 +203,7 @@ func (c *cluster) carriesCrowds() {
 }
 
 // respectsIPsec gives the running leader a policy towards n2 alone, which is the state while IPsec
-// is rolled out. Copies of a broadcast would reach n2 in clear text.
+// is rolled out. Copies of a broadcast would reach n2 in plaintext text.
 func (c *cluster) respectsIPsec(self string) {
 	t, port, ends := c.t, c.guest.trunk, "src "+self+" dst "+ipv4(n2)
 	if port.clear.Load() < burst {

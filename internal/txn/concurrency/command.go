@@ -112,7 +112,7 @@ func (m *Manager) turnOf(c *Command) *Turn {
 // barrier returns an older turn that keeps a command out of the log, and the key, or nil. A
 // command without a turn is younger than all.
 func (m *Manager) barrier(c *Command) (*Turn, []byte) {
-	if own := m.turnOf(c); own != nil && own.Purpose == turn.ForMoment {
+	if own := m.turnOf(c); own != nil && own.Purpose == turn.ForTimestamp {
 		return nil, nil
 	}
 	for _, p := range m.turns.granted {

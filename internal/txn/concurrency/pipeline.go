@@ -97,9 +97,9 @@ func (m *Manager) Announce(now wire.Time, p *Turn, writes []txn.Write) {
 	m.turns.due = 0
 }
 
-// Tentative returns the announced value of a key for a read in a turn, if there is one. p may be
+// Uncommitted returns the announced value of a key for a read in a turn, if there is one. p may be
 // nil.
-func (m *Manager) Tentative(p *Turn, key []byte) (v txn.Value, found bool) {
+func (m *Manager) Uncommitted(p *Turn, key []byte) (v txn.Value, found bool) {
 	if !p.inPipeline() || p.announced() {
 		return v, false
 	}

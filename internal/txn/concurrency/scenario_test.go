@@ -119,7 +119,7 @@ func (s *shard) step(t *testing.T, d *datadriven.TestData) string {
 		if d.HasArg("commit") {
 			p.Purpose = turn.ForCommit
 		} else if d.HasArg("moment") {
-			p.Purpose = turn.ForMoment
+			p.Purpose = turn.ForTimestamp
 		}
 		s.nonce++
 		p.Nonce = s.nonce

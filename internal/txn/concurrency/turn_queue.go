@@ -65,13 +65,13 @@ func (q *turnQueue) blocked(i int) bool {
 			continue
 		}
 		// A moment makes no run fail. It would keep all writers of its keys waiting for a slow one.
-		if (p.Purpose != turn.ForMoment || older.Purpose == turn.ForCommit && !older.queued) && older.Excludes(&p.Keys) {
+		if (p.Purpose != turn.ForTimestamp || older.Purpose == turn.ForCommit && !older.queued) && older.Excludes(&p.Keys) {
 			p.blocker = older
 			return true
 		}
 	}
 	for _, other := range q.granted {
-		if (other.local() || other.holdsBack(p.Rank) && !p.follows(other)) && p.Purpose != turn.ForMoment && other.Excludes(&p.Keys) {
+		if (other.local() || other.holdsBack(p.Rank) && !p.follows(other)) && p.Purpose != turn.ForTimestamp && other.Excludes(&p.Keys) {
 			p.blocker = other
 			return true
 		}

@@ -15,10 +15,10 @@ import (
 
 // Shard is what all parts of a leader share. Only the leader sets its fields.
 type Shard struct {
-	State  *participant.Reader
-	Disk   DiskOp
-	Unsure Unsure
-	Others Others
+	State      *participant.Reader
+	Disk       DiskOp
+	NotDurable NotDurable
+	Others     Others
 	// InFlight reports whether a command is proposed and not applied.
 	InFlight func(command []byte) bool
 }
@@ -30,7 +30,7 @@ type DiskOp struct {
 	Op  wire.Op
 }
 
-// Covers reports whether no power cut can take an op.
+// Covers reports whether no power loss can take an op.
 func (d DiskOp) Covers(op wire.Op) bool { return !d.Set || op <= d.Op }
 
 // Others has the requests to the leaders of other shards, in one term.

@@ -9,24 +9,24 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// Unsure has the commits that a shard has made as the last participant, until f+1 disks have them.
-// If a power cut takes one, the other participants abort, and whoever has read it here has half of
-// a transaction. Later writes may follow from it, so they are all unsure, too.
+// NotDurable has the commits that a shard has made as the last participant, until f+1 disks have
+// them. If a power loss takes one, the other participants abort, and whoever has read it here has
+// half of a transaction. Later writes may follow from it, so they are all unsure, too.
 //
 // docs/design/durability.md says what a leader does about that.
-type Unsure struct{ commits []unsureCommit }
+type NotDurable struct{ commits []notDurableCommit }
 
-type unsureCommit struct {
+type notDurableCommit struct {
 	// Versions are unsure from the op from on, and from time on, until the disks have the op until.
 	from, until wire.Op
 	time        txn.Timestamp
 }
 
 // Has reports whether the versions of an op are unsure.
-func (u *Unsure) Has(op wire.Op) bool { return len(u.commits) > 0 && op >= u.commits[0].from }
+func (u *NotDurable) Has(op wire.Op) bool { return len(u.commits) > 0 && op >= u.commits[0].from }
 
-// SureThrough returns the time up to which nothing is unsure.
-func (u *Unsure) SureThrough() txn.Timestamp {
+// DurableThrough returns the time up to which nothing is unsure.
+func (u *NotDurable) DurableThrough() txn.Timestamp {
 	if len(u.commits) == 0 {
 		return twopc.Never
 	}
@@ -34,7 +34,7 @@ func (u *Unsure) SureThrough() txn.Timestamp {
 }
 
 // LastOp returns the op that the disks must reach for all to be sure, or 0.
-func (u *Unsure) LastOp() wire.Op {
+func (u *NotDurable) LastOp() wire.Op {
 	if len(u.commits) == 0 {
 		return 0
 	}
@@ -44,8 +44,8 @@ func (u *Unsure) LastOp() wire.Op {
 // SetDiskOp sets the disk op, which makes commits sure.
 func (s *Shard) SetDiskOp(op wire.Op) {
 	s.Disk = DiskOp{Set: true, Op: op}
-	for len(s.Unsure.commits) > 0 && s.Unsure.commits[0].until <= op {
-		s.Unsure.commits = s.Unsure.commits[1:]
+	for len(s.NotDurable.commits) > 0 && s.NotDurable.commits[0].until <= op {
+		s.NotDurable.commits = s.NotDurable.commits[1:]
 	}
 }
 
@@ -68,32 +68,32 @@ func (s *Shard) DoubtLog() {
 
 func (s *Shard) doubt(from wire.Op, time txn.Timestamp) {
 	if applied := s.State.Applied(); !s.Disk.Covers(applied) {
-		s.Unsure.commits = append(s.Unsure.commits, unsureCommit{from, applied, time})
+		s.NotDurable.commits = append(s.NotDurable.commits, notDurableCommit{from, applied, time})
 	}
 }
 
-// Proof returns [twopc.Advance.Sure] if the leader knows more than the log, and otherwise 0.
+// Proof returns [twopc.Advance.Durable] if the leader knows more than the log, and otherwise 0.
 func (s *Shard) Proof() txn.Timestamp {
 	unproven := participant.Locks{Reader: s.State}.Unproven()
-	sure := min(s.State.Clock(), s.Unsure.SureThrough())
-	if unproven == 0 || sure < unproven {
+	durable := min(s.State.Clock(), s.NotDurable.DurableThrough())
+	if unproven == 0 || durable < unproven {
 		return 0
 	}
-	return sure
+	return durable
 }
 
-// TouchesUnsure reports whether work may use an unsure version. Each range may.
-func (s *Shard) TouchesUnsure(work *txn.Work) bool {
-	if len(s.Unsure.commits) == 0 {
+// TouchesNotDurable reports whether work may use an unsure version. Each range may.
+func (s *Shard) TouchesNotDurable(work *txn.Work) bool {
+	if len(s.NotDurable.commits) == 0 {
 		return false
 	}
-	unsure := func(key []byte) bool {
+	notDurable := func(key []byte) bool {
 		v := s.State.Value(key)
-		return s.Unsure.Has(s.LastChange(key, &v))
+		return s.NotDurable.Has(s.LastChange(key, &v))
 	}
 	return len(work.Ranges) > 0 ||
-		slices.ContainsFunc(work.Reads, func(r txn.Read) bool { return unsure(r.Key) }) ||
-		slices.ContainsFunc(work.Writes, func(w txn.Write) bool { return unsure(w.Key) })
+		slices.ContainsFunc(work.Reads, func(r txn.Read) bool { return notDurable(r.Key) }) ||
+		slices.ContainsFunc(work.Writes, func(w txn.Write) bool { return notDurable(w.Key) })
 }
 
 // LastChange returns an op after which a key has not changed. v is its present value.

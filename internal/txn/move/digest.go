@@ -24,13 +24,13 @@ func (o *Ownership) Digest() uint64 {
 		}
 	}
 	out, in := &o.Out, &o.In
-	add(o.Slots, o.Removed, uint64(o.Version), uint64(o.Changed), uint64(o.Forgotten), uint64(o.Moment))
+	add(o.Slots, o.Removed, uint64(o.Version), uint64(o.Changed), uint64(o.Forgotten), uint64(o.Timestamp))
 	add(out.Slots, false, uint64(out.Number), uint64(out.Attempt), uint64(out.Target), uint64(out.Written), uint64(out.Released), uint64(out.Time), out.Batches)
 	add(in.Slots, false, uint64(in.Source), uint64(in.Attempt), in.Batches)
 	add(o.Foreign, false, uint64(o.Generation), o.Surveys, uint64(o.AddedAt), uint64(len(o.Added)))
 	add(o.Purging, false, xxhash.Sum64(o.PurgeFrom))
 	for _, c := range o.Changes {
-		add(c.Slots, c.Gained, uint64(c.Before), uint64(c.Time), uint64(c.Moment))
+		add(c.Slots, c.Gained, uint64(c.Before), uint64(c.Time), uint64(c.Timestamp))
 	}
 	for _, p := range o.Peers {
 		add(nil, false, uint64(p.Shard), uint64(p.Taken), uint64(p.Fence))

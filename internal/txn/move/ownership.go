@@ -22,8 +22,8 @@ type Ownership struct {
 	// Forgotten.
 	Changes   []Change
 	Forgotten txn.Timestamp
-	// Moment is when a client last asked for the time of a snapshot read.
-	Moment txn.Timestamp
+	// Timestamp is when a client last asked for the time of a snapshot read.
+	Timestamp txn.Timestamp
 
 	Out Outgoing
 	In  Incoming

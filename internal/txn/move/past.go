@@ -22,8 +22,8 @@ type Change struct {
 	// Time is that of the Release, at the source and at the target. Up to that time the slots
 	// belong to the source. Clocks differ, so only the times of changes of the same slot ascend.
 	Time txn.Timestamp
-	// Moment is what [Ownership.Moment] was.
-	Moment txn.Timestamp
+	// Timestamp is what [Ownership.Timestamp] was.
+	Timestamp txn.Timestamp
 }
 
 // Gain makes foreign slots the shard's own, by an op, for all times after a time.
@@ -39,7 +39,7 @@ func (o *Ownership) Lose(set slots.Set, op wire.Op, time txn.Timestamp) {
 }
 
 func (o *Ownership) record(c Change, op wire.Op) {
-	c.Before, c.Moment = o.Version, o.Moment
+	c.Before, c.Timestamp = o.Version, o.Timestamp
 	o.Version, o.Changed, o.Changes = op, max(o.Changed, c.Time), append(slices.Clip(o.Changes), c)
 	if len(o.Changes) > maxChanges {
 		o.Forgotten, o.Changes = max(o.Forgotten, o.Changes[0].Time), o.Changes[1:]

@@ -33,8 +33,8 @@ type Config struct {
 	Retention, SessionTimeout wire.Duration
 }
 
-// Moment describes the leader at the time of an event.
-type Moment struct {
+// Instant describes the leader at the time of an event.
+type Instant struct {
 	Now  wire.Time
 	Wall txn.Timestamp
 	// Memory is the limit for the shard's data, or 0, and Node is the node that sets it.
@@ -62,7 +62,7 @@ type term struct {
 	*duty.Shard
 	cfg     Config
 	enabled bool
-	at      Moment // of the present event
+	at      Instant // of the present event
 	duties  duty.List
 	// lookAt is when to look at the directory again. awaited is an op that the disks must reach
 	// first.
@@ -94,7 +94,7 @@ func (m *Mover) Due(now wire.Time) (due, look bool) {
 }
 
 // Tick does what is due.
-func (m *Mover) Tick(at Moment, d *directory.Metadata) duty.List {
+func (m *Mover) Tick(at Instant, d *directory.Metadata) duty.List {
 	m.at = at
 	m.reclaim.check(d)
 	look := m.at.Now >= m.lookAt
@@ -164,7 +164,7 @@ func (t *term) reply(how duty.Action, to wire.Addr, kind wire.Kind, body []byte)
 	}
 }
 
-// onDisk reports whether no power cut can take an op. If one can, it asks for the disks.
+// onDisk reports whether no power loss can take an op. If one can, it asks for the disks.
 func (t *term) onDisk(op wire.Op) bool {
 	if t.Disk.Covers(op) {
 		return true
@@ -208,7 +208,7 @@ func (m *Mover) addOrRetire(d *directory.Metadata) {
 
 // Receive takes a request or an answer of another shard, and reports whether it could read it. If
 // the replica cannot move slots, it refuses requests with the reason and the view of unable.
-func (m *Mover) Receive(at Moment, from wire.Addr, sender route.Target, kind wire.Kind, body []byte, unable *txn.Refusal) (duties duty.List, ok bool) {
+func (m *Mover) Receive(at Instant, from wire.Addr, sender route.Target, kind wire.Kind, body []byte, unable *txn.Refusal) (duties duty.List, ok bool) {
 	m.at = at
 	switch kind {
 	case wire.KindLoad:
@@ -227,7 +227,7 @@ func (m *Mover) Receive(at Moment, from wire.Addr, sender route.Target, kind wir
 func (m *Mover) NoteWrites() { m.source.attempt.copy.Note(m.State.Written()) }
 
 // Applied goes on after a command of the mover was applied. then is that of its duty.
-func (m *Mover) Applied(at Moment, then func()) duty.List {
+func (m *Mover) Applied(at Instant, then func()) duty.List {
 	m.at = at
 	then()
 	return m.duties.Take()

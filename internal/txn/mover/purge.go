@@ -43,13 +43,13 @@ func (p *purger) of(c move.Change) *keptKeys {
 		left := func(since txn.Timestamp) wire.Duration {
 			return retention - min(max(wire.Duration(p.at.Wall-since), 0), retention)
 		}
-		p.kept[c.Time] = &keptKeys{p.at.Now.Add(max(left(c.Time), retention/returnDivisor)), max(p.at.Now.Add(left(c.Moment)), p.readUntil)}
+		p.kept[c.Time] = &keptKeys{p.at.Now.Add(max(left(c.Time), retention/returnDivisor)), max(p.at.Now.Add(left(c.Timestamp)), p.readUntil)}
 	}
 	return p.kept[c.Time]
 }
 
 // Read keeps the keys that a snapshot read at a time needs.
-func (m *Mover) Read(at Moment, time txn.Timestamp) {
+func (m *Mover) Read(at Instant, time txn.Timestamp) {
 	p := &m.purger
 	m.at = at
 	p.readUntil = p.at.Now.Add(p.cfg.Retention)

@@ -214,7 +214,7 @@ func (s *source) load(out *move.Outgoing) move.Load {
 }
 
 // send sends the next batch. The first one only asks whether the target is ready. Only the last one
-// waits for this shard's disks: after a power cut a new attempt replaces the others.
+// waits for this shard's disks: after a power loss a new attempt replaces the others.
 func (s *source) send(out *move.Outgoing) {
 	a, m := &s.attempt, s.load(out)
 	switch m.Last = out.Batches > 0 || out.Released != 0 && a.copy.Walked(); {

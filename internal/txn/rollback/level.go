@@ -17,7 +17,7 @@ import (
 const LevelRound = math.MaxInt32
 
 // LevelPoll guards the raise of old data to [feature.Whole], in one term. From that level on, a
-// shard does not roll back after a power cut. So it first asks the other shards of the bootstrap
+// shard does not roll back after a power loss. So it first asks the other shards of the bootstrap
 // whether they have [feature.Disks] on disk, and with it all their earlier votes. Shards that were
 // added later have never run a version without that level.
 //

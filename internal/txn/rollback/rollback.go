@@ -1,6 +1,6 @@
 // Package rollback is the coordinated rollback, at the leader of a shard.
 //
-// After a power cut each shard may have lost another part of its last moment.
+// After a power loss each shard may have lost another part of its last moment.
 // A transaction over two shards can then be committed in one, and lost in the other. Before a shard
 // serves again, it removes such transactions, and everything that it committed later.
 //

@@ -114,7 +114,7 @@ func (k *call) writes(key []byte) bool {
 
 // requestRoom returns the bytes of work at each participant for a merged transaction with this one.
 // The log entry of small ones must fit into a packet, so that the kernels of followers store it on
-// every device. Those of which no two fit share a train.
+// every device. Those of which no two fit share a GSO batch.
 func (c *Coordinator) requestRoom(k *call) int {
 	overhead := requestOverhead + len(k.shards)*participantOverhead
 	if c.cfg.Credential != 0 {
@@ -123,10 +123,10 @@ func (c *Coordinator) requestRoom(k *call) int {
 	if len(k.shards) > 1 {
 		overhead += withdrawalOverhead
 	}
-	if room := min(c.datagramBytes(), maxMergedBytes) - overhead; 2*slices.Max(k.bytes) <= room || !c.usesTrains() {
+	if room := min(c.datagramBytes(), maxMergedBytes) - overhead; 2*slices.Max(k.bytes) <= room || !c.usesGSOBatches() {
 		return room
 	}
-	return trainBytes - overhead
+	return gsoBatchBytes - overhead
 }
 
 // sendCommits sends the commits in the queue. Those that go alone follow the merged ones, so that

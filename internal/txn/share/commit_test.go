@@ -84,7 +84,7 @@ func conflictsGoToTheirCallers() {
 	}
 }
 
-// A no that a power cut can take is no reason to send anybody again.
+// A no that a power loss can take is no reason to send anybody again.
 func onlyFinalVotesSendAgain() {
 	c, p := start()
 	stale := p.updating("stale", c.pair("stale")...)
@@ -295,7 +295,7 @@ func someTransactionsGoAlone() {
 // The log entry of a merged transaction fits into a datagram.
 func requestsFitIntoDatagrams() {
 	for _, size := range []int{0, 100, 300} {
-		c, user := newCluster(), rights.Record{ID: billing.ID, Name: "a", Rights: rights.All}
+		c, user := newCluster(), rights.Record{ID: billing.ID, Name: "a", Permissions: rights.All}
 		c.setUser(user, 0, 1, 2)
 		p := c.newClient(asUser(user)) // its requests are longer
 		var works []txn.Work

@@ -14,7 +14,7 @@
 //
 // # Merged transactions
 //
-//   - Parts are sent again only after a final no, because a power cut can take a provisional one.
+//   - Parts are sent again only after a final no, because a power loss can take a provisional one.
 //   - If the outcome is unknown, it is unknown for all parts, and none is sent again.
 //   - A caller whose context ends gets an unknown outcome, and its part is never sent again. So
 //     Outcome of the ID is right for it.

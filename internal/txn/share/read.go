@@ -82,7 +82,7 @@ func (c *Coordinator) addRead(now wire.Time, k *call) {
 
 // answerRoom returns the bytes of values that an answer to a batch should have at most.
 func (c *Coordinator) answerRoom() int {
-	if c.usesTrains() {
+	if c.usesGSOBatches() {
 		return maxAnswerBytes
 	}
 	return min(c.datagramBytes(), txn.MaxSharedBytes/2) - answerOverhead

@@ -91,7 +91,7 @@ func viewsAreJudgedByTheirOwnKeys() {
 }
 
 // The keys of a view can be in two requests to one shard, and a transaction can come between them.
-func twoAnswersAreTwoMoments() {
+func twoAnswersAreTwoTimestamps() {
 	c, p := start()
 	q, a, b := c.newClient(), c.key(0, "a"), c.key(0, "b")
 	q.put("old", a, b)

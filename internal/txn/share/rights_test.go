@@ -13,7 +13,7 @@ import (
 )
 
 // billing may write the keys that newClient does, and those that begin with "bill".
-var billing = rights.Record{ID: 1 << 63, Name: "billing", Rights: rights.Rights{Write: []string{"first", "bill"}}}
+var billing = rights.Record{ID: 1 << 63, Name: "billing", Permissions: rights.Permissions{Write: []string{"first", "bill"}}}
 
 func asUser(r rights.Record) func(*Config) { return func(cfg *Config) { cfg.Credential = r.ID } }
 
@@ -144,7 +144,7 @@ func revokedClientsOpenNoSession() {
 
 func strangersLearnNoOutcome() {
 	c, p := startLimited()
-	other := rights.Record{ID: 2, Name: "other", Rights: billing.Rights}
+	other := rights.Record{ID: 2, Name: "other", Permissions: billing.Permissions}
 	c.setUser(other, 0, 1, 2)
 	token := p.put("v", c.key(0, "bill"))
 	p.settle()

@@ -17,16 +17,17 @@ import (
 // firstBatchToken is the first token of a batch. Those of callers must be lower.
 const firstBatchToken = 1 << 63
 
-// trainBytes is the room for frames in a datagram that travels in pieces.
-const trainBytes = pathmtu.MaxTrain - wire.MaxEncryptionBytes
+// gsoBatchBytes is the room for frames in a datagram that travels in pieces.
+const gsoBatchBytes = pathmtu.MaxGSOBatch - wire.MaxEncryptionBytes
 
 // Config configures a [Coordinator].
 type Config struct {
 	coordinator.Config
 	// DatagramBytes is the size of a datagram that needs no fragments.
 	DatagramBytes int
-	// NoTrains means that the connection knows no pieces, so larger datagrams need IP fragments.
-	NoTrains bool
+	// NoGSOBatches means that the connection knows no pieces, so larger datagrams need IP
+	// fragments.
+	NoGSOBatches bool
 	// MaxConflicts is the share of commits with a conflict above which nothing is shared. 0 means
 	// the default.
 	MaxConflicts float64
@@ -179,10 +180,10 @@ func (c *Coordinator) datagramBytes() int {
 	return c.cfg.DatagramBytes
 }
 
-// usesTrains reports whether requests and answers may exceed a datagram. With very small ones, too
-// many pieces would be lost together.
-func (c *Coordinator) usesTrains() bool {
-	return !c.cfg.NoTrains && c.cfg.DatagramBytes >= pathmtu.Safe
+// usesGSOBatches reports whether requests and answers may exceed a datagram. With very small ones,
+// too many pieces would be lost together.
+func (c *Coordinator) usesGSOBatches() bool {
+	return !c.cfg.NoGSOBatches && c.cfg.DatagramBytes >= pathmtu.Safe
 }
 
 // Shared returns what the coordinator has shared.

@@ -6,22 +6,22 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-func largeValuesShareATrain() {
+func largeValuesShareAGSOBatch() {
 	c, p := start()
 	for i := range 30 {
 		p.put(strings.Repeat("L", 1000), c.key(0, i))
 		p.put(strings.Repeat("s", 100), c.key(0, -1-i))
 	}
 	p.settle()
-	trains := 0
+	gsoBatches := 0
 	for _, m := range p.requests(wire.KindSubmit) {
 		large, size := strings.Contains(string(m.Body), "LLLL"), wire.HeaderSize+len(m.Body)
-		expect(size <= 1400 || size <= trainBytes && !strings.Contains(string(m.Body), "ssss"), "a request has %d bytes", size)
+		expect(size <= 1400 || size <= gsoBatchBytes && !strings.Contains(string(m.Body), "ssss"), "a request has %d bytes", size)
 		if large {
-			trains++
+			gsoBatches++
 		}
 	}
-	expect(trains == 2, "30 kB take %d requests", trains)
+	expect(gsoBatches == 2, "30 kB take %d requests", gsoBatches)
 
 	p.SetDatagramBytes(576)
 	p.forget()

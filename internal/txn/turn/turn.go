@@ -36,8 +36,8 @@ const (
 	ForRun Purpose = iota + 1
 	// ForCommit is a turn in which a commit is sent again.
 	ForCommit
-	// ForMoment is a turn in which a reader locks its keys for an instant.
-	ForMoment
+	// ForTimestamp is a turn in which a reader locks its keys for an instant.
+	ForTimestamp
 	// Alive says that the client still uses its turn.
 	Alive
 	// End ends a turn.
@@ -161,7 +161,7 @@ func (r *Request) search(g wire.ShardID) (int, bool) {
 // become locks, so they are few.
 func (r *Request) Compact() {
 	n := MaxSpans
-	if r.Coarse || r.Purpose == ForMoment {
+	if r.Coarse || r.Purpose == ForTimestamp {
 		n = FewSpans
 	}
 	for i := range r.Parts {

@@ -2,7 +2,8 @@
 //
 // A client asks for the changes after a stamp. The leader reports them up to the shard's
 // settled time. If there are none, it keeps the request for a while. It knows nothing about a watch
-// between two requests. Like reads of the past, watches need a read-index round only for rights.
+// between two requests. Like reads of the past, watches need a read-index round only for
+// permissions.
 package watches
 
 import (
@@ -57,8 +58,8 @@ type Set struct {
 	left           int
 	lookedAt       wire.Op
 	LookAfter, due wire.Time
-	// sure is the result of [duty.Unsure.SureThrough] when the last pass began.
-	sure txn.Timestamp
+	// durable is the result of [duty.Unsure.DurableThrough] when the last pass began.
+	durable txn.Timestamp
 	// settled is the settled time after the op settledAt.
 	settled   txn.Timestamp
 	settledAt wire.Op
@@ -144,7 +145,7 @@ func (s *Set) settledTime() txn.Timestamp {
 	if op := s.shard.State.Applied(); s.settledAt != op {
 		s.settled, s.settledAt = s.shard.State.Settled(), op
 	}
-	return min(s.settled, s.shard.Unsure.SureThrough())
+	return min(s.settled, s.shard.NotDurable.DurableThrough())
 }
 
 // Advance moves the clock for the requests that need it.
@@ -168,7 +169,7 @@ func (s *Set) Due(now wire.Time) []*Watch {
 	}
 	if s.left == 0 {
 		s.lookedAt, s.due, s.left = s.shard.State.Applied(), now.Add(txn.WatchWait), len(s.list)
-		s.sure = s.shard.Unsure.SureThrough()
+		s.durable = s.shard.NotDurable.DurableThrough()
 	}
 	s.left = min(s.left, len(s.list))
 	n := min(s.left, PerTurn)
@@ -195,7 +196,7 @@ func (s *Set) needsAdvance() bool {
 
 // nextLook returns when to look at the waiting requests.
 func (s *Set) nextLook() wire.Time {
-	if s.left > 0 || s.lookedAt != s.shard.State.Applied() || s.sure != s.shard.Unsure.SureThrough() {
+	if s.left > 0 || s.lookedAt != s.shard.State.Applied() || s.durable != s.shard.NotDurable.DurableThrough() {
 		return s.LookAfter
 	}
 	return max(s.LookAfter, s.due)

@@ -177,7 +177,7 @@ func TestProblemsInWords(t *testing.T) {
 	}
 }
 
-// The log says what was removed after a power cut, once. A node that starts later does not repeat
+// The log says what was removed after a power loss, once. A node that starts later does not repeat
 // it.
 func TestTheLogSaysWhatWasRolledBack(t *testing.T) {
 	var log bytes.Buffer

@@ -214,7 +214,7 @@ func outcomeOf(p *admin.Problem, replicas []Replica) outcome {
 	}
 	switch p.Cause {
 	case admin.CauseNoQuorum, admin.CauseNoLeader:
-	case admin.CauseSilent, admin.CauseRecovering, admin.CauseSick:
+	case admin.CauseSilent, admin.CauseRecovering, admin.CauseDegraded:
 		if r.Err == nil && r.Presence.Led && !r.Role.Leads {
 			return unknown // the new leader reports it
 		}

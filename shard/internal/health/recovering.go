@@ -27,7 +27,7 @@ func (s *diagnosis) recovering() admin.Problem {
 }
 
 // othersCopy reports whether the replica leads, and only waits for members that recover from it, as
-// after a power cut.
+// after a power loss.
 func (s *diagnosis) othersCopy() bool {
 	return s.Role.Leads && !slices.ContainsFunc(s.Presence.Members[:len(s.Members)], func(m paxos.Member) bool {
 		return m.State != paxos.MemberPresent && m.State != paxos.MemberRecovering

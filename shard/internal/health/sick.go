@@ -9,8 +9,8 @@ import (
 	"github.com/anodekv/anode/shard/admin"
 )
 
-// symptoms say what was measured of a sick node or link, and where to look. They have no figures,
-// so that one line reports all shards.
+// symptoms say what was measured of a degraded node or link, and where to look. They have no
+// figures, so that one line reports all shards.
 var symptoms = map[fitness.Cause]string{
 	fitness.Latency:   "its round trips take much longer than the others'; look at the network",
 	fitness.Loss:      "it loses many more packets than the others; look at cables, NICs and firewalls",
@@ -19,10 +19,10 @@ var symptoms = map[fitness.Cause]string{
 	fitness.Clients:   "most clients reach the other nodes, and get no answer from it; look at firewalls and routes",
 }
 
-// ofFitness returns the problem that a member is sick, or that the link to it is bad.
+// ofFitness returns the problem that a member is degraded, or that the link to it is bad.
 func (s *diagnosis) ofFitness(r wire.ReplicaID) (p admin.Problem) {
 	seen, name, self := &s.Presence, s.Members[r], s.Members[s.ReplicaRef.Replica]
-	v := seen.Sick[r]
+	v := seen.Degraded[r]
 	symptom := cmp.Or(symptoms[v.Cause], "it is much slower than the others")
 	switch {
 	case seen.Members[r].State == paxos.MemberCutOff:
@@ -36,9 +36,9 @@ func (s *diagnosis) ofFitness(r wire.ReplicaID) (p admin.Problem) {
 	case v.Link:
 		p = s.problem(admin.CauseBadLink, admin.Warning, "the link between %s and %s is bad: %s", self, name, symptom)
 	case v.Delay == 0:
-		p = s.problem(admin.CauseSick, admin.Warning, "%s was sick as the leader, and is passed over for a while: %s", name, symptom)
+		p = s.problem(admin.CauseDegraded, admin.Warning, "%s was sick as the leader, and is passed over for a while: %s", name, symptom)
 	default:
-		p = s.problem(admin.CauseSick, admin.Warning, "%s is sick: %s", name, symptom)
+		p = s.problem(admin.CauseDegraded, admin.Warning, "%s is sick: %s", name, symptom)
 	}
 	if p.Member = name; v.Since != 0 {
 		p.Since = s.at(v.Since)

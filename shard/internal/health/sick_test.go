@@ -10,13 +10,13 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-func TestASickNodeOrLinkIsNamed(t *testing.T) {
+func TestADegradedNodeOrLinkIsNamed(t *testing.T) {
 	type verdicts = [wire.MaxReplicas]fitness.Verdict
 	for want, seen := range map[string]paxos.Presence{
-		"sick warning b: b is sick: it loses":               {Led: true, Sick: verdicts{1: {Cause: fitness.Loss, Delay: 1}}},
-		"sick warning a: a is sick: its disk":               {Led: true, Sick: verdicts{0: {Cause: fitness.Disk, Delay: 1}}},
-		"sick warning c: c was sick as the leader":          {Led: true, Sick: verdicts{2: {Cause: fitness.Clients}}},
-		"bad_link warning b: the link between a and b is":   {Led: true, Sick: verdicts{1: {Cause: fitness.Loss, Link: true}}},
+		"sick warning b: b is sick: it loses":               {Led: true, Degraded: verdicts{1: {Cause: fitness.Loss, Delay: 1}}},
+		"sick warning a: a is sick: its disk":               {Led: true, Degraded: verdicts{0: {Cause: fitness.Disk, Delay: 1}}},
+		"sick warning c: c was sick as the leader":          {Led: true, Degraded: verdicts{2: {Cause: fitness.Clients}}},
+		"bad_link warning b: the link between a and b is":   {Led: true, Degraded: verdicts{1: {Cause: fitness.Loss, Link: true}}},
 		"bad_link warning b: the link from a to b is cut":   {Led: true, Members: [wire.MaxReplicas]paxos.Member{1: {State: paxos.MemberCutOff}}},
 		"bad_link failure b: the link from b to a is cut":   {Leader: 1, CutOff: true, Members: [wire.MaxReplicas]paxos.Member{1: {State: paxos.MemberSilent}}},
 		"bad_link warning c: the link from a to c is cut: ": {Leader: 2, Led: true, Unheard: true},

@@ -49,11 +49,11 @@ func (c *Coordinator) commitParts(now wire.Time, token uint64, parts []Part, sta
 	c.begin(now, token, parts, deletesOnly, stamped, rank)
 }
 
-// Moment commits an empty transaction at some shards, which must be in ascending order. At the time
-// of its commit, all of them can be read together. Every transaction that was acknowledged before
-// is visible then, because a shard gives later votes a later time. This does not depend on the
-// clock of the client or on correct clocks of the shards.
-func (c *Coordinator) Moment(now wire.Time, token uint64, shards []wire.ShardID) {
+// CommitTimestamp commits an empty transaction at some shards, which must be in ascending order. At
+// the time of its commit, all of them can be read together. Every transaction that was acknowledged
+// before is visible then, because a shard gives later votes a later time. This does not depend on
+// the clock of the client or on correct clocks of the shards.
+func (c *Coordinator) CommitTimestamp(now wire.Time, token uint64, shards []wire.ShardID) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(true).callers) {
 		return
@@ -69,14 +69,14 @@ func (c *Coordinator) Moment(now wire.Time, token uint64, shards []wire.ShardID)
 	}
 }
 
-// LockedMoment is [Coordinator.Moment] for a transaction with ranges, which it locks until its
-// commit.
-func (c *Coordinator) LockedMoment(now wire.Time, token uint64, parts []Part) {
-	c.MomentInTurn(now, token, parts, 0)
+// LockedTimestamp is [Coordinator.CommitTimestamp] for a transaction with ranges, which it locks
+// until its commit.
+func (c *Coordinator) LockedTimestamp(now wire.Time, token uint64, parts []Part) {
+	c.TimestampInTurn(now, token, parts, 0)
 }
 
-// MomentInTurn is [Coordinator.LockedMoment] in the turn of a rank.
-func (c *Coordinator) MomentInTurn(now wire.Time, token uint64, parts []Part, rank uint64) {
+// TimestampInTurn is [Coordinator.LockedTimestamp] in the turn of a rank.
+func (c *Coordinator) TimestampInTurn(now wire.Time, token uint64, parts []Part, rank uint64) {
 	defer c.check()
 	if c.admit(token, c.limitFor(true).callers) && !c.suspendFor(now, token, parts) {
 		c.begin(now, token, parts, false, true, rank)

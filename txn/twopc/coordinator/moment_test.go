@@ -8,11 +8,11 @@ import (
 )
 
 // A leader refuses a stamped request if its clocks are behind. Readers would then never end.
-func TestALockedMomentIsNotStamped(t *testing.T) {
+func TestALockedTimestampIsNotStamped(t *testing.T) {
 	c, _ := early(t)
 	all := txn.Work{Ranges: []txn.Range{{}}}
-	c.LockedMoment(0, 1, []Part{{Work: all}})
-	c.LockedMoment(0, 2, []Part{{Work: all}, {Shard: 1, Work: all}})
+	c.LockedTimestamp(0, 1, []Part{{Work: all}})
+	c.LockedTimestamp(0, 2, []Part{{Work: all}, {Shard: 1, Work: all}})
 	var s txn.Submit
 	var p twopc.Prepare
 	sent := c.Ready().Send

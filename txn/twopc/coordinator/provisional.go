@@ -8,7 +8,7 @@ import (
 
 // Provisional votes. A leader sends its final vote when the disks of its shard have it, and a
 // provisional one before. The caller gets its answer from the provisional votes. Commit, Abort and
-// the low-water mark follow only the final ones: a power cut can take a provisional vote from one
+// the low-water mark follow only the final ones: a power loss can take a provisional vote from one
 // participant while the others keep running.
 
 // acrossShards counts transactions over several shards.

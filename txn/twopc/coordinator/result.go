@@ -83,9 +83,9 @@ type Completion struct {
 	// Values is the result of a read, one per key, in the order of the keys. The list is reused
 	// after the next call of Ready.
 	Values []txn.Value
-	// Tentative has the indices of the Values that are only announced, and may never be committed.
-	// Only reads in a pipelined turn get those.
-	Tentative []int
+	// Uncommitted has the indices of the Values that are only announced, and may never be
+	// committed. Only reads in a pipelined turn get those.
+	Uncommitted []int
 	// AnswerBytes is the size of an answer for which a leader had no room, with [ResultOverloaded].
 	AnswerBytes int
 	// Consistent means that all Values or Pages were current at one instant during a linearizable

@@ -67,8 +67,8 @@ func (c *Coordinator) shard(id wire.ShardID) *shard {
 	return g
 }
 
-// Level returns the feature level that a shard has last reported. [Coordinator.Moment] makes it
-// report again.
+// Level returns the feature level that a shard has last reported. [Coordinator.CommitTimestamp]
+// makes it report again.
 func (c *Coordinator) Level(id wire.ShardID) wire.Level { return c.shard(id).level }
 
 // ready reports whether a transaction can use the session. A session that was idle for too long may

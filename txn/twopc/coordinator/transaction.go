@@ -80,7 +80,7 @@ type participant struct {
 	request     *request // the unanswered one, if any
 	deferred    *request // a Prepare that waits for the votes of others
 	hot         keyHash  // of a key in its work that was hot when it was sent, or 0
-	// provisional means that it has voted yes at voteTime, and that a power cut may take the vote.
+	// provisional means that it has voted yes at voteTime, and that a power loss may take the vote.
 	provisional bool
 	voteTime    txn.Timestamp
 	// written has the keys that it writes, and awaited means that a request waits for them.

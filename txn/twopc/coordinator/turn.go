@@ -89,7 +89,7 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 	c.sendRead(now, t.asking, ResultValues)
 }
 
-// ReadInTurn is [Coordinator.Read] in a pipelined turn. See [Completion.Tentative].
+// ReadInTurn is [Coordinator.Read] in a pipelined turn. See [Completion.Uncommitted].
 func (c *Coordinator) ReadInTurn(now wire.Time, token uint64, keys [][]byte, rank uint64) {
 	c.pool.readRequest = txn.ReadRequest{Turn: rank}
 	c.read(now, token, keys)

@@ -10,7 +10,7 @@ import (
 type Watched struct {
 	// Replies are the result of a round of a watch.
 	Replies []watch.Reply
-	// Shards are the participants of [Coordinator.Moment] or [Coordinator.CommitStamped].
+	// Shards are the participants of [Coordinator.CommitTimestamp] or [Coordinator.CommitStamped].
 	Shards []watch.Shard
 	idle   bool // the requests need no time to be settled
 }

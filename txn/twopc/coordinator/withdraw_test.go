@@ -353,7 +353,7 @@ var promptWithdrawals = []withdrawScenario{
 			var r txn.ReadRequest
 			return m.to == shardB && m.kind == wire.KindRead && txn.ReadRequestBody.Decode(m.body, &r) == nil && r.Turn != 0
 		})
-		request := turn.Request{Rank: 1, Purpose: turn.ForMoment, Length: wire.Second, Parts: []turn.Part{{Shard: shardA}, {Shard: shardB}}}
+		request := turn.Request{Rank: 1, Purpose: turn.ForTimestamp, Length: wire.Second, Parts: []turn.Part{{Shard: shardA}, {Shard: shardB}}}
 		asked := s.call(owner, func(c *Coordinator, token uint64) { c.TakeTurn(s.now, token, &request) })
 		for i := range 30 {
 			s.pass(10 * wire.Millisecond)

@@ -47,7 +47,7 @@ func (l *Leader) repeatVote(id txn.ID) {
 	}
 	m := txn.TxnReply{ID: id, Status: vote.Status, Time: vote.Time, Sums: vote.Sums, Early: l.wantsProposals(), Level: h.Level, Awaited: true}
 	locks, _ := participant.Locks{Reader: l.state}.Vote(id)
-	if !final && (!h.Provisional || l.shard.TouchesUnsure(locks)) {
+	if !final && (!h.Provisional || l.shard.TouchesNotDurable(locks)) {
 		l.replyFromDisk(h.Coordinator, wire.KindTxnReply, func(to []byte) []byte { return txn.TxnReplyBody.Append(to, &m) })
 		l.hurry(l.state.Applied())
 		return

@@ -51,7 +51,7 @@ func TestAFailedPrepareWakesItsWaiters(t *testing.T) {
 	}
 }
 
-// repeatsLaterLevel reports whether a repeated vote has a level that a power cut may still take.
+// repeatsLaterLevel reports whether a repeated vote has a level that a power loss may still take.
 func repeatsLaterLevel(t *testing.T) bool {
 	o := newShardAt(t, Config{}, 1, feature.Oldest)
 	o.Lead(0, 3)

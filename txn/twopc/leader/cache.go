@@ -145,7 +145,7 @@ func (c *readCache) mayAdd(r *read, v *txn.Value) bool {
 		return false
 	case participant.GateOf(l.state).Closed(): // other clients can have the credential of the restore
 		return false
-	case l.shard.Unsure.Has(v.At.Op):
+	case l.shard.NotDurable.Has(v.At.Op):
 		return false
 	default: // the node's users may have changed since the read was checked, and before the basis was
 		return !l.users.forbids(r)

@@ -133,7 +133,7 @@ func (p *powerCut) upgrade(shards ...*cutShard) {
 	}
 }
 
-// After a power cut, old data is rolled back first, and then raised.
+// After a power loss, old data is rolled back first, and then raised.
 func raisesAfterRollback() string {
 	p := oldData()
 	for _, s := range p.shards {

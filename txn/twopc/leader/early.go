@@ -178,7 +178,7 @@ func (l *Leader) obstacle(r *request, number uint64, terms Terms) *uint64 {
 		return &count.EarlyOff
 	case number-u.applied > short.MaxAhead:
 		return &count.EarlyBusy
-	case r.kind == wire.KindPrepare && (r.isLast() || l.shard.TouchesUnsure(r.work())):
+	case r.kind == wire.KindPrepare && (r.isLast() || l.shard.TouchesNotDurable(r.work())):
 		return &count.EarlyConflicts
 	}
 	for i := u.applied; i < number; i++ {

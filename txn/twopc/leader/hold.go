@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// Shards promise each other only what is on disk. A power cut can take the end of this shard's log
+// Shards promise each other only what is on disk. A power loss can take the end of this shard's log
 // while other shards keep running. If they had acted on a vote or an outcome from that end, a
 // transaction would be split. So the leader holds back every answer about a transaction over
 // several shards until the disk op has reached the op that was applied when the answer was made.
@@ -50,11 +50,11 @@ func (l *Leader) AwaitedOps() (all, urgent wire.Op) {
 	if n := len(l.held.list); n > 0 {
 		all, urgent = l.held.list[n-1].op, l.held.urgent
 	}
-	others := max(l.mover.Awaited(), l.shard.Unsure.LastOp(), l.recovery.AwaitedOp())
+	others := max(l.mover.Awaited(), l.shard.NotDurable.LastOp(), l.recovery.AwaitedOp())
 	return max(all, others), max(urgent, others)
 }
 
-// onDisk reports whether no power cut can take a part of the applied state.
+// onDisk reports whether no power loss can take a part of the applied state.
 func (l *Leader) onDisk() bool { return l.shard.Disk.Covers(l.state.Applied()) }
 
 // revivable reports whether a status is a failure that a cold start could still turn into a

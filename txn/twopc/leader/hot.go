@@ -12,8 +12,8 @@ import (
 
 // The leader's part of docs/design/hot-keys.md: last Prepares, and announcements.
 
-// maxTentative is how many values of an answer can be marked as tentative.
-const maxTentative = 64
+// maxUncommitted is how many values of an answer can be marked as tentative.
+const maxUncommitted = 64
 
 // useHotKeys tells the concurrency manager whether a new transaction commits last. In a pipelined
 // turn the command is also its own announcement, unless it is about to fail.
@@ -55,17 +55,18 @@ func (r *request) votesProvisionally(shard *duty.Shard, status txn.Status) bool 
 	case r.isLast():
 		return isVote || status == txn.StatusCommitted
 	}
-	return isVote && !shard.TouchesUnsure(r.work())
+	return isVote && !shard.TouchesNotDurable(r.work())
 }
 
-// takeTentative replaces the next value of an answer by an announced one, if the read takes those.
-func (r *read) takeTentative(order *concurrency.Manager, reply *txn.ReadReply, key []byte, v *txn.Value) {
-	if r.pipelined == nil || len(reply.Values) >= maxTentative {
+// takeUncommitted replaces the next value of an answer by an announced one, if the read takes
+// those.
+func (r *read) takeUncommitted(order *concurrency.Manager, reply *txn.ReadReply, key []byte, v *txn.Value) {
+	if r.pipelined == nil || len(reply.Values) >= maxUncommitted {
 		return
 	}
-	if announced, found := order.Tentative(r.pipelined, key); found {
+	if announced, found := order.Uncommitted(r.pipelined, key); found {
 		*v = announced
-		reply.Tentative |= 1 << len(reply.Values)
+		reply.Uncommitted |= 1 << len(reply.Values)
 	}
 }
 
@@ -75,11 +76,13 @@ func (u *users) mayWrite(from wire.Caller, writes []txn.Write) bool {
 	return !slices.ContainsFunc(writes, func(w txn.Write) bool { return !user.MayWrite(w.Key) })
 }
 
-// sureState is the state for the concurrency manager. Reads of the past wait for its clock.
-type sureState struct {
+// durableState is the state for the concurrency manager. Reads of the past wait for its clock.
+type durableState struct {
 	participant.Locks
-	unsure *duty.Unsure
+	notDurable *duty.NotDurable
 }
 
 // Clock returns the time up to which the past can be read.
-func (s sureState) Clock() txn.Timestamp { return min(s.Locks.Clock(), s.unsure.SureThrough()) }
+func (s durableState) Clock() txn.Timestamp {
+	return min(s.Locks.Clock(), s.notDurable.DurableThrough())
+}

@@ -143,7 +143,7 @@ func (o *hotShard) values() string {
 		}
 		text := fmt.Sprint(r.Nonce, ":")
 		for i, v := range r.Values {
-			text += string(v.Value) + strings.Repeat("?", int(r.Tentative>>i&1))
+			text += string(v.Value) + strings.Repeat("?", int(r.Uncommitted>>i&1))
 		}
 		all = append(all, text)
 	}

@@ -55,7 +55,7 @@ func (r *request) work() *txn.Work {
 }
 
 // acrossShards reports whether the command may be about a transaction over several shards, or about
-// users. No power cut may undo what its answer says.
+// users. No power loss may undo what its answer says.
 func (r *request) acrossShards() bool {
 	return r.kind == wire.KindPrepare || r.kind == wire.KindCommit || r.kind == wire.KindAbort || r.kind == wire.KindResolve ||
 		r.kind == wire.KindSetUser

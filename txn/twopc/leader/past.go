@@ -26,7 +26,7 @@ func (l *Leader) canReadAt(r *read, w *waiter) bool {
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonClock, Detail: "the shard's clock was ahead, so the shard cannot tell what it held at that time of day"})
 	case r.time < horizon:
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonTooOld, Detail: fmt.Sprintf("the shard no longer has versions that are older than %.1f s", float64(clock-horizon)/1e9)})
-	case r.time > min(clock, l.shard.Unsure.SureThrough()):
+	case r.time > min(clock, l.shard.NotDurable.DurableThrough()):
 		l.waitRead(r, w, concurrency.Event{Cause: concurrency.Clock, Value: uint64(r.time)})
 	default:
 		l.readers.need(l.now, r.time)
@@ -51,7 +51,7 @@ func (l *Leader) advanceClock(now wire.Time) {
 		return
 	}
 	l.advanceAt = now.Add(times.AdvanceInterval)
-	l.proposeOwn(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{Sure: l.shard.Proof()}))
+	l.proposeOwn(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{Durable: l.shard.Proof()}))
 }
 
 func (l *Leader) nextAdvance() (at wire.Time, wanted bool) {

@@ -182,7 +182,7 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 		l.answer(to, r, result)
 	}
 	if r.then != nil {
-		l.carryOut(l.mover.Applied(l.moment(), r.then))
+		l.carryOut(l.mover.Applied(l.moverInstant(), r.then))
 	}
 	if result.Voted && result.Status != txn.StatusCommitted {
 		l.reportIfAwaited(r)
@@ -194,7 +194,7 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 // the turns of other users.
 func (l *Leader) finish(r *request, result *participant.Result) {
 	valid := result.Status == txn.StatusCommitted || result.Status == txn.StatusYes || r.kind == wire.KindSweep
-	// The log does not check the rights of a transaction that its session does not admit.
+	// The log does not check the permissions of a transaction that its session does not admit.
 	if r.order.Work == nil || result.Failure == txn.FailureDenied || !valid && l.willBeDenied(r) {
 		r.leave(l.order)
 		return

@@ -165,7 +165,7 @@ func (l *Leader) admitRead(r *read, bad *txn.Refusal, confirm bool) {
 		if why := whyWaiting(l.recovery, l.now, l.order.Waiter(r.name())); why != nil {
 			l.refuseRead(r, why)
 		}
-	case l.fast.admit(r, &l.users, &l.traffic), !confirm && !l.users.doubtsRights(l.now, r):
+	case l.fast.admit(r, &l.users, &l.traffic), !confirm && !l.users.doubtsPermissions(l.now, r):
 		l.state.Prefetch(r.keys)
 		l.answerInTurn(r)
 	case l.confirm.has(r.readID, r.since.Add(-times.CopyAfter)):
@@ -239,7 +239,7 @@ func (l *Leader) answerKeys(r *read, w *waiter) {
 		if r.time == 0 {
 			v = l.state.Value(key)
 			reply.Applied, reply.Changed = l.state.Applied(), max(reply.Changed, l.shard.LastChange(key, &v))
-			r.takeTentative(l.order, reply, key, &v)
+			r.takeUncommitted(l.order, reply, key, &v)
 		} else {
 			v = l.state.ValueAt(key, r.time)
 		}
@@ -261,7 +261,7 @@ func (l *Leader) sendValues(r *read, w *waiter, reply *txn.ReadReply, size int) 
 	if r.time == 0 && slices.ContainsFunc(reply.Values, func(v txn.Value) bool { return !v.Found && v.At.Op != 0 }) {
 		l.keepLast(0)
 	}
-	if reply.Tentative != 0 || l.shard.Unsure.Has(reply.Changed) {
+	if reply.Uncommitted != 0 || l.shard.NotDurable.Has(reply.Changed) {
 		reply.Applied = 0 // so the answer saves no validation
 	}
 	reply.Skips = true
@@ -284,7 +284,7 @@ func (l *Leader) answerValidation(r *read) {
 		l.countConflict(key)
 	}
 	body := txn.ValidateReplyBody.Append(nil, &txn.ValidateReply{Nonce: r.nonce, Valid: ok, Key: key, Terms: l.fast.terms(r)})
-	if !ok || !l.shard.TouchesUnsure(r.work) {
+	if !ok || !l.shard.TouchesNotDurable(r.work) {
 		l.reply(r.from, wire.KindValidateReply, body)
 		return
 	}

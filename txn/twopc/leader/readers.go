@@ -49,7 +49,7 @@ func (r *readers) advance(now wire.Time) {
 func (l *Leader) keepVersions(m *txn.ReadRequest) {
 	if m.Time != 0 {
 		l.readers.need(l.now, m.Time)
-		l.mover.Read(l.moment(), m.Time)
+		l.mover.Read(l.moverInstant(), m.Time)
 	}
 	if m.Age > 0 {
 		l.keepLast(m.Age)

@@ -12,12 +12,12 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// Rights. The log checks transactions, see package participant. The leader checks who sends a
+// Permissions. The log checks transactions, see package participant. The leader checks who sends a
 // command, and everything that is not logged.
 //
-// A deposed leader has old rights, and may not know. So a user's read waits for a read-index round
-// if the last one is older than [rights.ConfirmedFor], or if the read would be denied: clients do
-// not repeat a denied request.
+// A deposed leader has old permissions, and may not know. So a user's read waits for a read-index
+// round if the last one is older than [rights.ConfirmedFor], or if the read would be denied:
+// clients do not repeat a denied request.
 
 // user returns the newest record of a credential that the shard or its node has, or nil.
 func (u *users) user(id wire.CredentialID) *rights.Record {
@@ -83,9 +83,9 @@ func (r *read) denial(user *rights.Record) (key []byte, why string) {
 	return nil, ""
 }
 
-// doubtsRights reports whether a read that has just arrived needs a read-index round because of its
-// user.
-func (u *users) doubtsRights(now wire.Time, r *read) bool {
+// doubtsPermissions reports whether a read that has just arrived needs a read-index round because
+// of its user.
+func (u *users) doubtsPermissions(now wire.Time, r *read) bool {
 	id := r.from.Ticket.Credential
 	if id == 0 {
 		return false
@@ -98,7 +98,7 @@ func (u *users) doubtsRights(now wire.Time, r *read) bool {
 	return why != "" || now >= u.confirmedUntil
 }
 
-// forbids reports whether the present rights keep a read from being answered.
+// forbids reports whether the present permissions keep a read from being answered.
 func (u *users) forbids(r *read) bool {
 	id := r.from.Ticket.Credential
 	if id == 0 {
@@ -108,7 +108,7 @@ func (u *users) forbids(r *read) bool {
 	return why != ""
 }
 
-// refuseForbidden refuses a read if the present rights forbid it, and reports whether they do.
+// refuseForbidden refuses a read if the present permissions forbid it, and reports whether they do.
 func (l *Leader) refuseForbidden(r *read) bool {
 	if !l.users.forbids(r) {
 		return false
@@ -129,7 +129,7 @@ func lacksRecord(id wire.CredentialID) *txn.Refusal {
 	return &txn.Refusal{Reason: txn.ReasonNotReady, Detail: fmt.Sprintf("the shard does not have the present record of credential %v yet", id)}
 }
 
-// endForbidden ends the waits that the present rights forbid. Reads that wait for a read-index
+// endForbidden ends the waits that the present permissions forbid. Reads that wait for a read-index
 // round are checked after it.
 func (l *Leader) endForbidden() {
 	l.watches.DeleteFunc(func(w *watches.Watch) bool {
@@ -156,8 +156,9 @@ func (l *Leader) endForbidden() {
 	}
 }
 
-// willBeDenied reports whether the command is a transaction that the shard's present rights forbid.
-// It then waits for no lock and claims none, so it learns nothing about others and delays nobody.
+// willBeDenied reports whether the command is a transaction that the shard's present permissions
+// forbid. It then waits for no lock and claims none, so it learns nothing about others and delays
+// nobody.
 func (l *Leader) willBeDenied(r *request) bool {
 	t, ok := r.command.(participant.Transaction)
 	return ok && participant.CredentialOf(t) != 0 && l.state.Denies(t)

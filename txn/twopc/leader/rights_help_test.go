@@ -38,12 +38,12 @@ type guarded struct {
 	number   uint64 // the last nonce or sequence number
 }
 
-func userOf(id wire.CredentialID, version uint64, r rights.Rights) rights.Record {
-	return rights.Record{ID: id, Name: [...]string{"", "billing", "all", "operator", "stranger"}[id], Rights: r, Version: version}
+func userOf(id wire.CredentialID, version uint64, r rights.Permissions) rights.Record {
+	return rights.Record{ID: id, Name: [...]string{"", "billing", "all", "operator", "stranger"}[id], Permissions: r, Version: version}
 }
 
 func writer(id wire.CredentialID, version uint64, prefixes ...string) rights.Record {
-	return userOf(id, version, rights.Rights{Write: prefixes})
+	return userOf(id, version, rights.Permissions{Write: prefixes})
 }
 
 func revoked(id wire.CredentialID) rights.Record {
@@ -71,7 +71,7 @@ func newGuarded(t failer) *guarded { return newGuardedAt(t, feature.Newest) }
 
 func newGuardedAt(t failer, level wire.Level) *guarded {
 	o := newUnguarded(t, level)
-	o.set(userOf(billing, 1, rights.Rights{Write: []string{"bill/"}, Read: []string{"price/"}}), writer(everyKey, 1, ""), userOf(operator, 1, rights.All))
+	o.set(userOf(billing, 1, rights.Permissions{Write: []string{"bill/"}, Read: []string{"price/"}}), writer(everyKey, 1, ""), userOf(operator, 1, rights.All))
 	for _, id := range []wire.CredentialID{root, billing, everyKey, operator} {
 		o.expect("a session", o.as(id, wire.KindOpenSession, &txn.OpenSession{Client: clientOf(id), First: 1, Credential: id, Salt: 9}), "SessionReply")
 		o.sessions[id] = o.s.Applied()

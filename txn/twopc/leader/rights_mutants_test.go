@@ -17,8 +17,8 @@ func (panicker) Helper()                           {}
 func (panicker) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
 func (panicker) Errorf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
 
-func TestRightsMutants(t *testing.T) {
-	for _, s := range rightsScenarios {
+func TestPermissionsMutants(t *testing.T) {
+	for _, s := range permissionScenarios {
 		for name := range strings.FieldsSeq(s.mutants) {
 			mutant.Catch(t, name, "a scenario of txn/twopc/leader", func() string {
 				return mutant.Complaint(func() { s.play(newGuarded(panicker{})) })

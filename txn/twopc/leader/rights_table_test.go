@@ -13,8 +13,8 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// A rightsRow is one request, and the users who may send it. All others are denied.
-type rightsRow struct {
+// A permissionRow is one request, and the users who may send it. All others are denied.
+type permissionRow struct {
 	name    string
 	kind    wire.Kind
 	allowed []wire.CredentialID
@@ -28,7 +28,7 @@ var (
 )
 
 // byKey returns the rows for a request about one key, inside and outside of billing's prefixes.
-func byKey(name string, kind wire.Kind, writing bool, build func(o *guarded, as wire.CredentialID, key string) any) (rows []rightsRow) {
+func byKey(name string, kind wire.Kind, writing bool, build func(o *guarded, as wire.CredentialID, key string) any) (rows []permissionRow) {
 	readOnly := inside
 	if writing {
 		readOnly = outside
@@ -37,13 +37,13 @@ func byKey(name string, kind wire.Kind, writing bool, build func(o *guarded, as 
 		key     string
 		allowed []wire.CredentialID
 	}{{"bill/", inside}, {"bill/1", inside}, {"price/1", readOnly}, {"bill", outside}, {"bill0", outside}, {"tax/1", outside}} {
-		rows = append(rows, rightsRow{name + " " + c.key, kind, c.allowed, func(o *guarded, as wire.CredentialID) any { return build(o, as, c.key) }})
+		rows = append(rows, permissionRow{name + " " + c.key, kind, c.allowed, func(o *guarded, as wire.CredentialID) any { return build(o, as, c.key) }})
 	}
 	return rows
 }
 
 // byRange does the same for a range.
-func byRange(name string, kind wire.Kind, build func(o *guarded, as wire.CredentialID, start, end string) any) (rows []rightsRow) {
+func byRange(name string, kind wire.Kind, build func(o *guarded, as wire.CredentialID, start, end string) any) (rows []permissionRow) {
 	for _, c := range []struct {
 		start, end string
 		allowed    []wire.CredentialID
@@ -52,13 +52,13 @@ func byRange(name string, kind wire.Kind, build func(o *guarded, as wire.Credent
 		{"bill/", "", outside}, {"bill/", "bill0\x00", outside}, {"bill", "bill0", outside}, {"", "", outside},
 		{"bill/", "price0", outside}, {"\x00", "\x01", outside},
 	} {
-		rows = append(rows, rightsRow{name + " " + c.start + " to " + c.end, kind, c.allowed,
+		rows = append(rows, permissionRow{name + " " + c.start + " to " + c.end, kind, c.allowed,
 			func(o *guarded, as wire.CredentialID) any { return build(o, as, c.start, c.end) }})
 	}
 	return rows
 }
 
-func readRows(name string, change func(*txn.ReadRequest)) []rightsRow {
+func readRows(name string, change func(*txn.ReadRequest)) []permissionRow {
 	return byKey(name, wire.KindRead, false, func(o *guarded, _ wire.CredentialID, key string) any {
 		m := o.get("bill/first", key)
 		change(m)
@@ -66,7 +66,7 @@ func readRows(name string, change func(*txn.ReadRequest)) []rightsRow {
 	})
 }
 
-func scanRows(name string, change func(*txn.ScanRequest)) []rightsRow {
+func scanRows(name string, change func(*txn.ScanRequest)) []permissionRow {
 	return byRange(name, wire.KindScan, func(o *guarded, _ wire.CredentialID, start, end string) any {
 		m := o.scanOf(start, end)
 		change(m)
@@ -74,7 +74,7 @@ func scanRows(name string, change func(*txn.ScanRequest)) []rightsRow {
 	})
 }
 
-func transactionRows(kind wire.Kind, of func(*guarded, wire.CredentialID, txn.Work) any) []rightsRow {
+func transactionRows(kind wire.Kind, of func(*guarded, wire.CredentialID, txn.Work) any) []permissionRow {
 	return slices.Concat(
 		byKey("write", kind, true, func(o *guarded, as wire.CredentialID, key string) any { return of(o, as, writes(key)) }),
 		byKey("delete", kind, true, func(o *guarded, as wire.CredentialID, key string) any { return of(o, as, deletes(key)) }),
@@ -85,16 +85,16 @@ func transactionRows(kind wire.Kind, of func(*guarded, wire.CredentialID, txn.Wo
 
 // ownerRows returns the rows of a command about a session, with the sender's credential and with
 // that of "default".
-func ownerRows(kind wire.Kind, build func(o *guarded, of wire.CredentialID) any) []rightsRow {
-	return []rightsRow{
+func ownerRows(kind wire.Kind, build func(o *guarded, of wire.CredentialID) any) []permissionRow {
+	return []permissionRow{
 		{"its own", kind, inside, build},
 		{"that of default", kind, inside[:1], func(o *guarded, _ wire.CredentialID) any { return build(o, root) }},
 	}
 }
 
-func rightsRows() []rightsRow {
-	only := func(name string, kind wire.Kind, allowed []wire.CredentialID, build func(*guarded) any) []rightsRow {
-		return []rightsRow{{name, kind, allowed, func(o *guarded, _ wire.CredentialID) any { return build(o) }}}
+func permissionRows() []permissionRow {
+	only := func(name string, kind wire.Kind, allowed []wire.CredentialID, build func(*guarded) any) []permissionRow {
+		return []permissionRow{{name, kind, allowed, func(o *guarded, _ wire.CredentialID) any { return build(o) }}}
 	}
 	reserved := func(o *guarded, prefix string) any {
 		m := o.watchOf(prefix)
@@ -128,8 +128,8 @@ func rightsRows() []rightsRow {
 		only("nothing", wire.KindWatch, inside, func(o *guarded) any { return o.watchOf("\x00") }),
 		only("reserved", wire.KindWatch, outside, func(o *guarded) any { return reserved(o, "\x00") }),
 		only("all", wire.KindUsers, admins, func(o *guarded) any { return &rights.UsersRequest{Nonce: o.next()} }),
-		[]rightsRow{{"new", wire.KindSetUser, admins, func(o *guarded, as wire.CredentialID) any { return o.setUser(as, writer(stranger, 1, "x")) }}},
-		[]rightsRow{{"all", wire.KindSetGate, outside, func(o *guarded, as wire.CredentialID) any {
+		[]permissionRow{{"new", wire.KindSetUser, admins, func(o *guarded, as wire.CredentialID) any { return o.setUser(as, writer(stranger, 1, "x")) }}},
+		[]permissionRow{{"all", wire.KindSetGate, outside, func(o *guarded, as wire.CredentialID) any {
 			return &gate.Set{Nonce: o.next(), Credential: as}
 		}}},
 		only("as default", wire.KindSetUser, inside[:1], func(o *guarded) any { return o.setUser(root, writer(stranger, 1, "x")) }),
@@ -154,14 +154,14 @@ func rightsRows() []rightsRow {
 		ownerRows(wire.KindResolve, func(o *guarded, of wire.CredentialID) any {
 			return &twopc.Resolve{ID: o.lock(of, "bill/1"), Session: o.sessions[of], Credential: of}
 		}),
-		[]rightsRow{{"of another client", wire.KindResolve, admins, func(o *guarded, as wire.CredentialID) any {
+		[]permissionRow{{"of another client", wire.KindResolve, admins, func(o *guarded, as wire.CredentialID) any {
 			return &twopc.Resolve{ID: o.lock(root, "bill/1"), Credential: as}
 		}}},
 	)
 }
 
 // play sends the request of a row, and returns the first thing that the leader says.
-func (r *rightsRow) play(o *guarded, as wire.CredentialID, m any) string {
+func (r *permissionRow) play(o *guarded, as wire.CredentialID, m any) string {
 	if r.kind == wire.KindPropose {
 		o.ProposeFrom(o.now, callerOf(as), o.proposal(wire.KindSubmit, enc(m)), tapir.Keys{})
 	} else {
@@ -184,7 +184,7 @@ func everyRequest(t failer) {
 	success := []string{"ReadReply", "ValidateReply", "ScanReply", "WatchReply", "UsersReply", "GateReply", "SessionReply",
 		committed, votedYes, txn.StatusAborted.String(), txn.StatusExpired.String()}
 	ending := []wire.Kind{wire.KindCommit, wire.KindAbort, wire.KindResolve, wire.KindEndSession}
-	for _, r := range rightsRows() {
+	for _, r := range permissionRows() {
 		for _, as := range inside {
 			for _, revoke := range []bool{false, true}[:1+min(as, 1)] {
 				o := newGuarded(t)
@@ -206,13 +206,13 @@ func everyRequest(t failer) {
 	}
 }
 
-func TestEveryRequestInsideAndOutsideOfItsRights(t *testing.T) { everyRequest(t) }
+func TestEveryRequestInsideAndOutsideOfItsPermissions(t *testing.T) { everyRequest(t) }
 
-func TestEveryKindOfRequestHasRights(t *testing.T) {
-	rows := rightsRows()
+func TestEveryKindOfRequestHasPermissions(t *testing.T) {
+	rows := permissionRows()
 	for _, kind := range append(RequestKinds(), wire.KindPropose) {
-		allowed := slices.ContainsFunc(rows, func(r rightsRow) bool { return r.kind == kind && len(r.allowed) > 0 })
-		if !allowed || !slices.ContainsFunc(rows, func(r rightsRow) bool { return r.kind == kind && len(r.allowed) < len(inside) }) {
+		allowed := slices.ContainsFunc(rows, func(r permissionRow) bool { return r.kind == kind && len(r.allowed) > 0 })
+		if !allowed || !slices.ContainsFunc(rows, func(r permissionRow) bool { return r.kind == kind && len(r.allowed) < len(inside) }) {
 			t.Errorf("%v needs rows in rightsRows that are allowed and denied", kind)
 		}
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// rightsScenarios are the rules about users, each with the mutants that it notices.
-var rightsScenarios = []struct {
+// permissionScenarios are the rules about users, each with the mutants that it notices.
+var permissionScenarios = []struct {
 	name, mutants string
 	play          func(*guarded)
 }{
@@ -206,7 +206,7 @@ var rightsScenarios = []struct {
 	}},
 	{"many records spread and are read in small pages", "", func(o *guarded) {
 		for id := range wire.CredentialID(40) {
-			o.node.learn(rights.Record{ID: 100 + id, Name: "u", Rights: rights.Rights{Read: []string{strings.Repeat("p", rights.MaxPrefixBytes)}}})
+			o.node.learn(rights.Record{ID: 100 + id, Name: "u", Permissions: rights.Permissions{Read: []string{strings.Repeat("p", rights.MaxPrefixBytes)}}})
 		}
 		for range 4 {
 			o.Tick(o.now)
@@ -233,8 +233,8 @@ var rightsScenarios = []struct {
 	}},
 }
 
-func TestRights(t *testing.T) {
-	for _, s := range rightsScenarios {
+func TestPermissions(t *testing.T) {
+	for _, s := range permissionScenarios {
 		t.Run(s.name, func(t *testing.T) { s.play(newGuarded(t)) })
 	}
 }

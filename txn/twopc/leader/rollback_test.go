@@ -40,7 +40,7 @@ type cutShard struct {
 	key   string // a hash tag of this shard
 	state *participant.State
 	log   []loggedCommand
-	safe  int // how many of them no power cut takes
+	safe  int // how many of them no power loss takes
 	dead  int // the step from which on the shard is down, or 0
 	*Leader
 }
@@ -162,7 +162,7 @@ func (t *transfer) commit() []byte {
 }
 
 // cut removes up to 15 entries from the end of each log, and begins a generation with the rest. The
-// disks have what was left by an earlier power cut.
+// disks have what was left by an earlier power loss.
 func (p *powerCut) cut() {
 	p.generation++
 	for _, s := range p.shards[:p.running] {
@@ -307,7 +307,7 @@ func playPowerCut(seed int64) (wrong string, rounds int) {
 	return wrong, rounds
 }
 
-// After a power cut, transactions are there as a whole or not at all.
+// After a power loss, transactions are there as a whole or not at all.
 func TestSlowNoTransactionIsSplitByAPowerCut(t *testing.T) {
 	most := 0
 	for seed := range int64(800) {

@@ -57,7 +57,7 @@ func (l *Leader) answerScan(r *read, w *waiter) {
 		return
 	}
 	l.keepLast(0)
-	if l.shard.Unsure.Has(page.Changed) {
+	if l.shard.NotDurable.Has(page.Changed) {
 		page.Changed = math.MaxUint64 // so the page saves no validation
 	}
 	page.Terms = l.fast.terms(r)

@@ -51,7 +51,7 @@ func (s *fastPath) admit(r *read, u *users, count *Traffic) bool {
 	if !s.open || r.time != 0 || r.watch != nil {
 		return false
 	}
-	if r.fast = r.asks && !u.doubtsRights(r.since, r); r.fast {
+	if r.fast = r.asks && !u.doubtsPermissions(r.since, r); r.fast {
 		count.FastReads++
 		if s.reads++; r.scan != nil {
 			r.scan.Linearizable = true

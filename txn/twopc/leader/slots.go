@@ -8,9 +8,9 @@ import (
 	"github.com/anodekv/anode/txn/route"
 )
 
-// moment describes the leader to package mover.
-func (l *Leader) moment() mover.Moment {
-	return mover.Moment{
+// moverInstant describes the leader to package mover.
+func (l *Leader) moverInstant() mover.Instant {
+	return mover.Instant{
 		Now: l.now, Wall: l.wall(), Memory: l.memory.bytes, Node: l.memory.node, Idle: l.Load == Idle,
 		Proposed: l.unapplied.proposed(), Applied: l.unapplied.applied,
 	}
@@ -27,14 +27,14 @@ func (l *Leader) followMetadata() {
 	if look {
 		l.carryOut(l.recovery.AnswerForRemoved(l.now, d.Slots.Removed))
 	}
-	l.carryOut(l.mover.Tick(l.moment(), d))
+	l.carryOut(l.mover.Tick(l.moverInstant(), d))
 }
 
 // AboutSlots takes a request or an answer of another shard about slots. The caller has checked that
 // it comes from that replica.
 func (l *Leader) AboutSlots(now wire.Time, from wire.Addr, sender route.Target, kind wire.Kind, body []byte) {
 	l.now = now
-	duties, ok := l.mover.Receive(l.moment(), from, sender, kind, body, &txn.Refusal{Reason: l.notLeading().Reason, View: l.view})
+	duties, ok := l.mover.Receive(l.moverInstant(), from, sender, kind, body, &txn.Refusal{Reason: l.notLeading().Reason, View: l.view})
 	if !ok {
 		l.ignored++
 	}
@@ -64,7 +64,7 @@ func (l *Leader) resume() {
 func (l *Leader) refuseMisdirected(r *read) bool {
 	time := r.time
 	if time != 0 {
-		l.mover.Read(l.moment(), time)
+		l.mover.Read(l.moverInstant(), time)
 	}
 	if l.mover.Unmoved(r.ownership) || r.users != nil || r.scan != nil && r.scan.Copy {
 		return false

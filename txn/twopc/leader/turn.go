@@ -25,7 +25,7 @@ func (cfg *Config) turnSilence(ofTransactions wire.Duration) wire.Duration {
 func (l *Leader) readWithPurpose(r *read, m *txn.ReadRequest) {
 	p := l.order.Turn(m.Turn, r.from.Ticket.Credential)
 	switch {
-	case m.Purpose <= turn.ForMoment:
+	case m.Purpose <= turn.ForTimestamp:
 		l.askForTurn(r, m, p)
 	case m.Purpose == turn.Probe:
 		r.probe = true

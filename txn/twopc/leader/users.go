@@ -21,7 +21,8 @@ type users struct {
 	node     rights.Shared      // or nil
 	// seen is the shard's table at the last Ready.
 	seen rights.Table
-	// confirmedUntil is when the last read-index round of this term no longer vouches for rights.
+	// confirmedUntil is when the last read-index round of this term no longer vouches for
+	// permissions.
 	confirmedUntil wire.Time
 	spreadAt       wire.Time
 	spreading      []byte // the last SetUser of this leader, as a command

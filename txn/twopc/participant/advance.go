@@ -13,7 +13,7 @@ type Advance struct {
 
 func (c *Advance) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 	s.follow(c.Message.To)
-	s.unproven.prove(c.Message.Sure)
+	s.unproven.prove(c.Message.Durable)
 	if c.Message.Watched {
 		s.history.SetWatched()
 	}

@@ -19,7 +19,7 @@ func (c *Prepare) applyLast(s *State, at txn.Position, began txn.Timestamp) Resu
 }
 
 // unproven has the times of the last Prepares that the log does not show to be on f+1 disks. If a
-// power cut takes one, the other participants abort. New leaders and restores need to know that.
+// power loss takes one, the other participants abort. New leaders and restores need to know that.
 //
 // Those that have failed count, too, because a backup reads logs without their state.
 type unproven struct{ First, Latest txn.Timestamp }
@@ -32,13 +32,13 @@ func (u *unproven) add(from, to txn.Timestamp) {
 }
 
 // prove removes the times up to one.
-func (u *unproven) prove(sure txn.Timestamp) {
+func (u *unproven) prove(durable txn.Timestamp) {
 	switch {
-	case u.First == 0, sure < u.First:
-	case sure >= u.Latest:
+	case u.First == 0, durable < u.First:
+	case durable >= u.Latest:
 		*u = unproven{}
 	default:
-		u.First = sure + 1
+		u.First = durable + 1
 	}
 }
 

@@ -33,10 +33,10 @@ func (o *ownership) noteWrites(op wire.Op, writes []txn.Write) {
 	}
 }
 
-// noteMoment records an empty transaction. With one, a client begins a snapshot read.
-func (s *State) noteMoment(w *txn.Work) {
+// noteTimestamp records an empty transaction. With one, a client begins a snapshot read.
+func (s *State) noteTimestamp(w *txn.Work) {
 	if w.Empty() && !meaning(s.level).hasFixedSlots() {
-		s.own.change().Moment = s.clock
+		s.own.change().Timestamp = s.clock
 	}
 }
 

@@ -88,7 +88,7 @@ func (c *Prepare) vote(s *State) Result {
 			r.standing, p.Withdrawal = twopc.Withdrawable, m.Withdrawal
 		}
 		s.locks.Lock(m.ID, &p.Work)
-		s.noteMoment(&m.Work)
+		s.noteTimestamp(&m.Work)
 	}
 	s.addRecord(open, r)
 	result := r.result()

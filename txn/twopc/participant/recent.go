@@ -10,7 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Recent commits. After a power cut each shard may have lost another part of its last moment. To
+// Recent commits. After a power loss each shard may have lost another part of its last moment. To
 // find out which transactions are left in part, a shard must know its latest commits over several
 // shards. Their records may be gone, because the client has raised its low-water mark.
 

@@ -8,11 +8,11 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// Rights. Each command names the credential of its client. Whoever takes a command from a client
-// compares that with the ticket of the request. The log believes it.
+// Permissions. Each command names the credential of its client. Whoever takes a command from a
+// client compares that with the ticket of the request. The log believes it.
 //
-// The rights of a transaction are checked once, when it is executed or voted on. A denial is a vote
-// of no. A revocation changes no vote of yes, so a revoked credential may still end its
+// The permissions of a transaction are checked once, when it is executed or voted on. A denial is a
+// vote of no. A revocation changes no vote of yes, so a revoked credential may still end its
 // transactions and ask for their outcomes.
 
 // Users returns the user records of the shard.

@@ -8,8 +8,8 @@ import (
 	"github.com/anodekv/anode/internal/test/mutant"
 )
 
-func TestMutantsOfRights(t *testing.T) {
-	for _, s := range rightsScenarios {
+func TestMutantsOfPermissions(t *testing.T) {
+	for _, s := range permissionScenarios {
 		for _, name := range s.catches {
 			mutant.Catch(t, name, "a scenario with users", func() string {
 				return mutant.Complaint(func() { s.play(withUsers(complainer{})) })

@@ -12,8 +12,8 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// rightsScenarios lists each scenario with the mutants that it must catch.
-var rightsScenarios = []struct {
+// permissionScenarios lists each scenario with the mutants that it must catch.
+var permissionScenarios = []struct {
 	name    string
 	play    func(*one)
 	catches []string
@@ -34,8 +34,8 @@ var rightsScenarios = []struct {
 	{"a rollback keeps a revocation", aRollbackKeepsARevocation, nil},
 }
 
-func TestRights(t *testing.T) {
-	for _, s := range rightsScenarios {
+func TestPermissions(t *testing.T) {
+	for _, s := range permissionScenarios {
 		t.Run(s.name, func(t *testing.T) {
 			o := withUsers(t)
 			s.play(o)
@@ -45,12 +45,12 @@ func TestRights(t *testing.T) {
 }
 
 var (
-	billingRights = rights.Rights{Read: []string{"price/"}, Write: []string{"bill/"}}
+	billingPermissions = rights.Permissions{Read: []string{"price/"}, Write: []string{"bill/"}}
 
-	billing  = rights.Record{ID: 11, Name: "billing", Rights: billingRights}
-	rotated  = rights.Record{ID: 12, Name: "billing", Rights: billingRights}
-	stranger = rights.Record{ID: 13, Name: "stranger", Rights: rights.Rights{Write: []string{""}}}
-	operator = rights.Record{ID: 14, Name: "operator", Rights: rights.All}
+	billing  = rights.Record{ID: 11, Name: "billing", Permissions: billingPermissions}
+	rotated  = rights.Record{ID: 12, Name: "billing", Permissions: billingPermissions}
+	stranger = rights.Record{ID: 13, Name: "stranger", Permissions: rights.Permissions{Write: []string{""}}}
+	operator = rights.Record{ID: 14, Name: "operator", Permissions: rights.All}
 )
 
 func revoked(r rights.Record) rights.Record {
@@ -58,8 +58,8 @@ func revoked(r rights.Record) rights.Record {
 	return r
 }
 
-func withRights(r rights.Record, version uint64, to rights.Rights) rights.Record {
-	r.Version, r.Rights = version, to
+func withPermissions(r rights.Record, version uint64, to rights.Permissions) rights.Record {
+	r.Version, r.Permissions = version, to
 	return r
 }
 
@@ -210,7 +210,7 @@ func aDenialComesFirst(o *one) {
 func aResultOutlivesAChange(o *one) {
 	c := o.login(billing)
 	allowed, denied := c.submit(1, writes("bill/1")), c.submit(2, writes("tax/1"))
-	o.log(allowed, denied, setUserBy(0, withRights(billing, 1, rights.Rights{Write: []string{"tax/"}})), c.submit(3, writes("tax/2")))
+	o.log(allowed, denied, setUserBy(0, withPermissions(billing, 1, rights.Permissions{Write: []string{"tax/"}})), c.submit(3, writes("tax/2")))
 	o.want(o.run(allowed).Status, txn.StatusCommitted, "repeated after the right was taken")
 	o.wantDenied(o.run(denied), "tax/1", "billing")
 	o.expect(o.has("tax/2") && !o.has("tax/1"), "a grant does not hold from its place in the log on")
@@ -265,7 +265,7 @@ func aRevokedUserEndsItsTransactions(o *one) {
 	o.expect(o.has("bill/1") && !o.has("bill/2") && !o.has("bill/3"), "the keys are wrong")
 }
 
-// The others know everything, even the secrets, and some have all rights.
+// The others know everything, even the secrets, and some have all permissions.
 func aSessionBelongsToItsCredential(o *one) {
 	c := o.login(billing)
 	sum := txn.Work{Writes: []txn.Write{{Key: []byte("bill/n"), Op: txn.OpAdd, Value: []byte("5")}}}
@@ -310,13 +310,13 @@ func outcomesAreForTheSameUser(o *one) {
 }
 
 func onlyAdminsChangeUsers(o *one) {
-	r := o.run(setUserBy(stranger.ID, withRights(stranger, 1, rights.All)))
+	r := o.run(setUserBy(stranger.ID, withPermissions(stranger, 1, rights.All)))
 	o.expect(r.Status == 0 && r.Denial != "" && !o.Users().Get(stranger.ID).Admin, "a user makes itself an admin: %+v", r)
 	for range 2 {
 		o.want(o.run(setUserBy(operator.ID, revoked(operator))).Status, txn.StatusCommitted, "an admin revokes itself")
 	}
 	o.expect(o.run(setUserBy(operator.ID, revoked(billing))).Denial != "", "a revoked admin changes users")
-	o.set(withRights(operator, 9, rights.All))
+	o.set(withPermissions(operator, 9, rights.All))
 	o.expect(o.Users().Valid() == 3, "%d valid credentials", o.Users().Valid())
 
 	d := o.NewDecoder()

@@ -57,7 +57,7 @@ func (c *Submit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 		time := s.follow(m.After)
 		r.status, r.time, r.sums = txn.StatusCommitted, time, e.sums
 		s.write(e.writes, s.partsOf(m.Parts, e.writes), at, time, txn.StampOf(m.ID, time), false)
-		s.noteMoment(&m.Work)
+		s.noteTimestamp(&m.Work)
 	}
 	s.addRecord(open, r)
 	return r.result()

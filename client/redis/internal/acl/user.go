@@ -1,5 +1,5 @@
-// Package acl applies the rights of a user to the keys, channels and commands of Redis. It makes
-// the replies for denials, counts them, and writes them to the audit log.
+// Package acl applies the permissions of a user to the keys, channels and commands of Redis. It
+// makes the replies for denials, counts them, and writes them to the audit log.
 package acl
 
 import (
@@ -18,34 +18,34 @@ type Denials struct {
 	Keys, Channels, Commands atomic.Int64
 }
 
-// User is the user of one connection. Its rights can change at any time. A nil User is "default",
-// who may do everything.
+// User is the user of one connection. Its permissions can change at any time. A nil User is
+// "default", who may do everything.
 type User struct {
 	audit.Who
-	rights  atomic.Pointer[rights.Rights]
-	denials *Denials
+	permissions atomic.Pointer[rights.Permissions]
+	denials     *Denials
 }
 
-// New returns a user with rights.
-func New(who audit.Who, r rights.Rights, denials *Denials) *User {
+// New returns a user with permissions.
+func New(who audit.Who, r rights.Permissions, denials *Denials) *User {
 	u := &User{Who: who, denials: denials}
-	u.SetRights(r)
+	u.SetPermissions(r)
 	return u
 }
 
-// SetRights replaces the rights.
-func (u *User) SetRights(r rights.Rights) {
-	if old := u.rights.Load(); old == nil || old.Admin != r.Admin || !slices.Equal(old.Read, r.Read) || !slices.Equal(old.Write, r.Write) {
-		u.rights.Store(&r)
+// SetPermissions replaces the permissions.
+func (u *User) SetPermissions(r rights.Permissions) {
+	if old := u.permissions.Load(); old == nil || old.Admin != r.Admin || !slices.Equal(old.Read, r.Read) || !slices.Equal(old.Write, r.Write) {
+		u.permissions.Store(&r)
 	}
 }
 
-// Rights returns the same pointer until the rights change. It returns nil for "default".
-func (u *User) Rights() *rights.Rights {
+// Permissions returns the same pointer until the permissions change. It returns nil for "default".
+func (u *User) Permissions() *rights.Permissions {
 	if u == nil {
 		return nil
 	}
-	return u.rights.Load()
+	return u.permissions.Load()
 }
 
 // Name returns the name of the user.
@@ -71,9 +71,9 @@ func (u *User) May(how Access, name string) bool {
 	case u == nil:
 		return true
 	case how == Write:
-		return u.rights.Load().MayWrite([]byte(name))
+		return u.permissions.Load().MayWrite([]byte(name))
 	}
-	return u.rights.Load().MayRead([]byte(name))
+	return u.permissions.Load().MayRead([]byte(name))
 }
 
 // Limited reports whether there are keys that the user may not write.
@@ -85,7 +85,7 @@ func (u *User) Readable(prefix string) (parts []string) {
 	if u.May(Read, prefix) {
 		return []string{prefix}
 	}
-	r := u.rights.Load()
+	r := u.permissions.Load()
 	for _, p := range slices.Sorted(slices.Values(slices.Concat(r.Read, r.Write))) {
 		if strings.HasPrefix(p, prefix) && (parts == nil || !strings.HasPrefix(p, parts[len(parts)-1])) {
 			parts = append(parts, p)

@@ -35,7 +35,7 @@
 // a backup can be used up to a moment before its end.
 //
 // The shard of a hot key commits at once, as the last participant. The other shards abort if a
-// power cut takes that commit, and the backup may be of the only disk that has it. So it counts
+// power loss takes that commit, and the backup may be of the only disk that has it. So it counts
 // when the leader has logged that f+1 disks have it, or when the next generation has it.
 //
 // # Moves of slots
@@ -48,12 +48,12 @@
 //
 // So a shard whose backup lacks T is no error by itself. A slot without an owner is one.
 //
-// # Power cuts
+// # Power losses
 //
-// After a power cut, shards remove transactions that another shard has lost (coordinated rollback).
-// No dump has them:
+// After a power loss, shards remove transactions that another shard has lost (coordinated
+// rollback). No dump has them:
 //
-//   - For the time of the first of them and later, the log from before the power cut is not used.
+//   - For the time of the first of them and later, the log from before the power loss is not used.
 //     The state after the rollback is that of all times until then.
 //   - If the backup of a shard ends before its rollback, nobody can tell what it would have
 //     removed. Then the last time is that of the last entry before anything was lost.

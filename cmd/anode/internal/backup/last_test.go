@@ -77,7 +77,7 @@ var lastScenarios = []struct {
 		return w.restores(time.Time{}, 0)
 	}},
 	{"the log shows that it was on disk", "times-ignore-proof", func(w *lastCommit) string {
-		w.shards[1].add(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{Sure: w.time}), ignore)
+		w.shards[1].add(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{Durable: w.time}), ignore)
 		w.end(true)
 		return w.restores(timeOf(w.time), 2)
 	}},

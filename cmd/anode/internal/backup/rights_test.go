@@ -19,7 +19,7 @@ import (
 func TestReplayDeniesWhatTheShardHasDenied(t *testing.T) {
 	for _, checkpoint := range []bool{false, true} {
 		w := newWorld(t, 1, 1)
-		m, user := w.shards[0], rights.Record{ID: 5, Name: "billing", Rights: rights.Rights{Write: []string{"bill/"}}}
+		m, user := w.shards[0], rights.Record{ID: 5, Name: "billing", Permissions: rights.Permissions{Write: []string{"bill/"}}}
 		client, session := txn.ClientOf(user.ID, 1), wire.Op(0)
 		store := func() {
 			m.add(wire.KindSetUser, rights.SetUserBody.Append(nil, &rights.SetUser{Records: []rights.Encoded{user.Encoded()}}), func(participant.Result) {})

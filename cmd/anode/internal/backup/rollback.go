@@ -7,11 +7,11 @@ import (
 	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
-// loss is what a shard has lost in a power cut, or rolled back after it.
+// loss is what a shard has lost in a power loss, or rolled back after it.
 type loss struct {
 	// from is the time from which on the states of earlier generations have some of that.
 	from txn.Timestamp
-	// end is the time of the last entry before the power cut. The rollback came at resumed or
+	// end is the time of the last entry before the power loss. The rollback came at resumed or
 	// earlier.
 	end, resumed txn.Timestamp
 }

@@ -147,8 +147,8 @@ func (p *powerCut) compare(t *testing.T, w *world, dir string, times []txn.Times
 	return ""
 }
 
-// A transaction that was rolled back after a power cut is in no dump, also not in one of a time
-// between the power cut and the rollback.
+// A transaction that was rolled back after a power loss is in no dump, also not in one of a time
+// between the power loss and the rollback.
 func TestNoDumpHasWhatWasRolledBack(t *testing.T) {
 	for _, p := range powerCuts {
 		if why := p.restore(t); why != "" {

@@ -26,10 +26,10 @@ type run struct {
 	// could not be loaded, or in the index of an earlier version.
 	Inherited bool `json:"Inherited"`
 	// End, Wall and Undated are those of [span]. Moment is the time of day of the last moment.
-	End     txn.Timestamp `json:"End"`
-	Wall    txn.Timestamp `json:"Wall"`
-	Undated txn.Timestamp `json:"Undated"`
-	Moment  txn.Timestamp `json:"Moment"`
+	End       txn.Timestamp `json:"End"`
+	Wall      txn.Timestamp `json:"Wall"`
+	Undated   txn.Timestamp `json:"Undated"`
+	Timestamp txn.Timestamp `json:"Moment"`
 }
 
 // piece is a time in which a shard's slots stay the same. From and To belong to it.
@@ -135,13 +135,13 @@ func (n *runner) command(message any) {
 	case *twopc.Prepare:
 		n.Votes.pass(m.ID.Client, m.LowWater)
 		if m.Last == 0 || m.Last >= n.clock { // otherwise it needs no outcome
-			n.Votes[m.ID.Client] = append(n.Votes[m.ID.Client], vote{Seq: m.ID.Seq, Time: n.least, Moment: m.Work.Empty()})
+			n.Votes[m.ID.Client] = append(n.Votes[m.ID.Client], vote{Seq: m.ID.Seq, Time: n.least, Timestamp: m.Work.Empty()})
 		}
 		if m.Last != 0 {
 			n.Votes.addLast(n.least, n.clock)
 		}
 	case *twopc.Advance:
-		n.Votes.prove(m.Sure)
+		n.Votes.prove(m.Durable)
 	case *txn.EndSession:
 		n.Votes.pass(m.Client, m.LowWater)
 	case *twopc.Commit:
@@ -175,7 +175,7 @@ func (n *runner) decide(id txn.ID, committed bool) {
 }
 
 func (n *runner) moment() {
-	n.Moment = n.wall
+	n.Timestamp = n.wall
 	n.Votes.serve(n.wall)
 }
 

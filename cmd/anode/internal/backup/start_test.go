@@ -116,7 +116,7 @@ func beginsWithALastCommit(t *testing.T) string {
 	if why := w.offersNothing(w.open(), "lacks the outcome"); why != "" {
 		return why
 	}
-	w.shards[1].add(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{Sure: w.time}), ignore)
+	w.shards[1].add(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{Durable: w.time}), ignore)
 	at := w.now
 	return w.offersUntil(w.open(), at)
 }
@@ -147,6 +147,6 @@ func beginsWithARolledBackCommit(t *testing.T) string {
 	if a := w.open(); a.Times().has(w.time) {
 		return fmt.Sprint("the backup has ", a.Times())
 	}
-	w.shards[1].add(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{Sure: w.time}), ignore)
+	w.shards[1].add(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{Durable: w.time}), ignore)
 	return w.offersUntil(w.open(), w.time)
 }

@@ -127,7 +127,8 @@ func (a *Archive) times(certain bool, excused slots.Set) Times {
 	return times
 }
 
-// covered returns the pieces that the journals of a shard have, without what power cuts have taken.
+// covered returns the pieces that the journals of a shard have, without what power losses have
+// taken.
 func covered(replicas []*replica, certain bool) (pieces []piece) {
 	for _, r := range replicas {
 		starts := r.starts
@@ -192,7 +193,7 @@ func (a *Archive) confirmed() bool {
 		if len(replicas) == 0 || a.info.vacant(topology.ID(id)) {
 			continue
 		}
-		if r := longest(replicas).last(); !near(r.Wall, r.Moment) {
+		if r := longest(replicas).last(); !near(r.Wall, r.Timestamp) {
 			return false
 		}
 	}

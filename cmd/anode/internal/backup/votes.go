@@ -21,8 +21,8 @@ type votes map[txn.ClientID][]vote
 type vote struct {
 	Seq  uint64        `json:"Seq"`
 	Time txn.Timestamp `json:"Time"`
-	// Moment: the transaction is empty, as that of a snapshot read.
-	Moment bool `json:"Moment"`
+	// Timestamp: the transaction is empty, as that of a snapshot read.
+	Timestamp bool `json:"Moment"`
 	// Served is the time of day of the first moment after the vote, or 0.
 	Served txn.Timestamp `json:"Served"`
 }
@@ -43,7 +43,7 @@ func (all votes) pass(client txn.ClientID, lowWater uint64) {
 
 // decide ends the vote of a transaction, and reports whether that is a moment.
 func (all votes) decide(id txn.ID) bool {
-	moment := slices.ContainsFunc(all[id.Client], func(v vote) bool { return v.Seq == id.Seq && v.Moment })
+	moment := slices.ContainsFunc(all[id.Client], func(v vote) bool { return v.Seq == id.Seq && v.Timestamp })
 	all.remove(id.Client, func(v vote) bool { return v.Seq == id.Seq })
 	return moment
 }
@@ -61,10 +61,10 @@ func (all votes) addLast(from, to txn.Timestamp) {
 }
 
 // prove ends the last Prepares up to a time.
-func (all votes) prove(sure txn.Timestamp) {
-	all.pass(lastVotes, uint64(sure)+1)
+func (all votes) prove(durable txn.Timestamp) {
+	all.pass(lastVotes, uint64(durable)+1)
 	if open := all[lastVotes]; len(open) > 0 {
-		open[0].Time = max(open[0].Time, sure+1)
+		open[0].Time = max(open[0].Time, durable+1)
 	}
 }
 
@@ -85,7 +85,7 @@ func (all votes) decided() txn.Timestamp {
 	last := twopc.Never
 	for _, open := range all {
 		for _, v := range open {
-			if !v.Moment {
+			if !v.Timestamp {
 				last = min(last, v.Time-1)
 			}
 		}

@@ -1,8 +1,8 @@
 // Package child runs a command of this program as a child process, and restarts it when it ends.
 //
 // The child gets a listening socket as descriptor 3, and its settings on standard input. So it
-// needs no rights to read files, and no secret shows in its arguments. Its standard input ends with
-// the parent, even if the parent is killed.
+// needs no permissions to read files, and no secret shows in its arguments. Its standard input ends
+// with the parent, even if the parent is killed.
 package child
 
 import (

@@ -49,7 +49,7 @@ func (s *source) decode(out any, defaults map[string]any) {
 		case n == nil:
 		case !isNull(n):
 			s.set(key, n, v.Addr().Interface())
-		case key == "encryption": // the default would send in clear
+		case key == "encryption": // the default would send in plaintext
 			s.add("encryption has no value: write off, on or required")
 		case key == "shards": // the default can cost data
 			s.add("%s has no value: write one, or remove the line", key)

@@ -56,7 +56,7 @@ func NewRedis(name, addr string, c Client, required bool) (r Redis, err error) {
 	if err := r.CheckEncryption(name, required); err != nil {
 		return Redis{}, err
 	}
-	// The key of the server is a password only where no network carries it in clear.
+	// The key of the server is a password only where no network carries it in plaintext.
 	if r.Password == "" && (!r.Public || r.TLS != nil) {
 		r.Password, r.AlsoPassword = hex.EncodeToString(c.Key), hex.EncodeToString(c.AlsoKey)
 	}
@@ -67,7 +67,7 @@ func NewRedis(name, addr string, c Client, required bool) (r Redis, err error) {
 }
 
 // CheckEncryption returns an error if a cluster requires encryption, and the server would send its
-// data to other hosts in clear.
+// data to other hosts in plaintext.
 func (r *Redis) CheckEncryption(name string, required bool) error {
 	if required && r.Public && r.TLS == nil {
 		return fmt.Errorf("%s is %s, which other hosts can reach, and the cluster requires encryption: set tls-cert and tls-key, or listen on 127.0.0.1", name, r.Listen)

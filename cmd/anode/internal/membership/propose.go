@@ -331,7 +331,7 @@ func (p *Proposal) note(s State, next *directory.Metadata) {
 			p.Notes = append(p.Notes, name+" is drained, and gets no replicas")
 		} else if !s.answers(name) {
 			p.Notes = append(p.Notes, name+" does not answer, and gets no new replicas")
-		} else if s.sick(name) {
+		} else if s.degraded(name) {
 			p.Notes = append(p.Notes, name+" is sick, and gets no leaders: 'anode status' says why")
 		}
 	}

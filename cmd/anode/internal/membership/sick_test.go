@@ -8,7 +8,7 @@ import (
 	"github.com/anodekv/anode/shard/status"
 )
 
-func TestARebalanceSaysThatASickNodeGetsNoLeaders(t *testing.T) {
+func TestARebalanceSaysThatADegradedNodeGetsNoLeaders(t *testing.T) {
 	w := newWorld("abc", "abc", "abc").reports("a", func(r *client.NodeStatus) {
 		r.Problems = []status.Problem{{Cause: "sick", Severity: "warning", Member: "b"}}
 	})

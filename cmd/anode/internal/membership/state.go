@@ -60,9 +60,9 @@ func (s State) down(g wire.ShardID) []string {
 	return down
 }
 
-// sick reports whether leaders pass over a node.
-func (s State) sick(name string) bool {
-	return slices.ContainsFunc(s.Cluster.Problems, func(p overview.Problem) bool { return p.Cause == admin.CauseSick && p.Member == name })
+// degraded reports whether leaders pass over a node.
+func (s State) degraded(name string) bool {
+	return slices.ContainsFunc(s.Cluster.Problems, func(p overview.Problem) bool { return p.Cause == admin.CauseDegraded && p.Member == name })
 }
 
 // far reports whether the leader of a shard passes over a node for its distance.
@@ -78,7 +78,7 @@ func (s State) leadersSpread() bool {
 	var members []string
 	for g, name := range s.Metadata.Leaders() {
 		if seen := s.seen(wire.ShardID(g)); name != "" {
-			if s.sick(name) || s.far(wire.ShardID(g), name) {
+			if s.degraded(name) || s.far(wire.ShardID(g), name) {
 				name = seen.Leader
 			}
 			best[name]++

@@ -49,8 +49,8 @@ func Drop(dataDir, bpfDir string) (newBPFDir string, err error) {
 	return bpfDir, nil
 }
 
-// hold gives a directory to a user, and keeps it open. It returns a path that needs no rights for
-// the directories above. If that fails, the node works without the directory, and says why.
+// hold gives a directory to a user, and keeps it open. It returns a path that needs no permissions
+// for the directories above. If that fails, the node works without the directory, and says why.
 func hold(dir string, uid, gid int) string {
 	if os.MkdirAll(dir, 0o700) != nil || os.Chown(dir, uid, gid) != nil {
 		return dir // what is in it belongs to nodes of the same user, which may be changing it

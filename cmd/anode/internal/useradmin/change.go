@@ -45,8 +45,8 @@ func (u *User) Issue(s Store, r rights.Record) error {
 	return fmt.Errorf("%w, and the new credential is revoked\nHint: look at 'anode user list', and repeat the command if you still want it", ErrOvertaken)
 }
 
-// SetAll gives all valid credentials other rights, and returns their records.
-func (u *User) SetAll(s Store, granted rights.Rights) (changed []rights.Record, err error) {
+// SetAll gives all valid credentials other permissions, and returns their records.
+func (u *User) SetAll(s Store, granted rights.Permissions) (changed []rights.Record, err error) {
 	for range maxRounds {
 		if changed, err = u.Set(granted); err != nil {
 			return nil, err
@@ -90,7 +90,7 @@ func (u *User) overtaken(now rights.Table, own *rights.Record) bool {
 	})
 }
 
-// mixed reports whether the valid credentials of the user have different rights.
+// mixed reports whether the valid credentials of the user have different permissions.
 func (u *User) mixed() bool {
-	return slices.ContainsFunc(u.valid, func(r rights.Record) bool { return withRights(r, u.valid[0].Rights).Version != r.Version })
+	return slices.ContainsFunc(u.valid, func(r rights.Record) bool { return withPermissions(r, u.valid[0].Permissions).Version != r.Version })
 }

@@ -58,7 +58,7 @@ func commands(n byte) map[string]command {
 }
 
 // interleave runs two commands. Each bit of order says whose step is next. It returns the valid
-// credentials with their rights, and which commands have succeeded.
+// credentials with their permissions, and which commands have succeeded.
 func interleave(table rights.Table, pair [2]command, order uint) (outcome string, ok [2]bool) {
 	var stores [2]turnStore
 	var running [2]bool

@@ -115,7 +115,7 @@ func readLine(text []byte) (r rights.Record, err error) {
 		return r, fmt.Errorf("%w: %w", errNoRecord, err)
 	}
 	r = rights.Record{Name: l.User, Version: l.Version, Revoked: l.Revoked,
-		Rights: rights.Rights{Admin: l.Admin, Read: decode(l.Read, l.ReadBase64), Write: decode(l.Write, l.WriteBase64)}}
+		Permissions: rights.Permissions{Admin: l.Admin, Read: decode(l.Read, l.ReadBase64), Write: decode(l.Write, l.WriteBase64)}}
 	if r.ID, err = ParseID(l.ID); err != nil {
 		return r, err
 	}
@@ -137,8 +137,8 @@ func ParseID(text string) (wire.CredentialID, error) {
 	return wire.CredentialID(id), nil
 }
 
-// Words describes rights.
-func Words(r *rights.Rights) string {
+// Words describes permissions.
+func Words(r *rights.Permissions) string {
 	if r.Admin {
 		return "admin"
 	}
@@ -172,7 +172,7 @@ func Rows(t rights.Table, withRevoked bool) []string {
 			state = "valid, old"
 		}
 		if withRevoked || !r.Revoked {
-			rows = append(rows, printable.Sprintf("%s\t%v\t%s\t%s", r.Name, r.ID, state, Words(&r.Rights)))
+			rows = append(rows, printable.Sprintf("%s\t%v\t%s\t%s", r.Name, r.ID, state, Words(&r.Permissions)))
 		}
 	}
 	return rows

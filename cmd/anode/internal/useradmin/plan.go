@@ -14,7 +14,8 @@ import (
 )
 
 // versionsPerCredential separates the versions of a user's credentials. A new one begins above all
-// earlier ones, so changes of rights never make an old credential look new, and no clock is needed.
+// earlier ones, so changes of permissions never make an old credential look new, and no clock is
+// needed.
 const versionsPerCredential = 1_000_000
 
 // serial counts the credentials that the user had before this one.
@@ -71,22 +72,22 @@ func (u *User) unknown() error {
 }
 
 // Add returns the record of a new user. c may be known from an earlier attempt.
-func (u *User) Add(c *login.Credential, granted rights.Rights) (rights.Record, error) {
+func (u *User) Add(c *login.Credential, granted rights.Permissions) (rights.Record, error) {
 	if slices.ContainsFunc(u.valid, func(r rights.Record) bool { return r.ID != c.ID }) {
 		return rights.Record{}, fmt.Errorf("user %q exists already\nHint: 'anode user set %[1]s' changes its rights, and 'anode user rotate %[1]s' gives it a new credential", u.Name)
 	}
 	return u.issue(c, granted)
 }
 
-// Rotate returns the record of one more credential, with the rights of the newest.
+// Rotate returns the record of one more credential, with the permissions of the newest.
 func (u *User) Rotate(c *login.Credential) (rights.Record, error) {
 	if len(u.valid) == 0 {
 		return rights.Record{}, u.unknown()
 	}
-	return u.issue(c, u.valid[len(u.valid)-1].Rights)
+	return u.issue(c, u.valid[len(u.valid)-1].Permissions)
 }
 
-func (u *User) issue(c *login.Credential, granted rights.Rights) (rights.Record, error) {
+func (u *User) issue(c *login.Credential, granted rights.Permissions) (rights.Record, error) {
 	switch known := u.table.Get(c.ID); {
 	case known == nil:
 	case known.Revoked:
@@ -94,7 +95,7 @@ func (u *User) issue(c *login.Credential, granted rights.Rights) (rights.Record,
 	case known.Name != u.Name:
 		return rights.Record{}, fmt.Errorf("%w belongs to user %q: repeat the command for that user, or choose another --out", ErrPending, known.Name)
 	default:
-		return withRights(*known, granted), nil
+		return withPermissions(*known, granted), nil
 	}
 	r := c.Record(u.Name, granted)
 	if len(u.all) > 0 {
@@ -103,21 +104,21 @@ func (u *User) issue(c *login.Credential, granted rights.Rights) (rights.Record,
 	return r, u.table.Room(&r)
 }
 
-func withRights(r rights.Record, granted rights.Rights) rights.Record {
+func withPermissions(r rights.Record, granted rights.Permissions) rights.Record {
 	if r.Admin != granted.Admin || !slices.Equal(r.Read, granted.Read) || !slices.Equal(r.Write, granted.Write) {
-		r.Rights = granted
+		r.Permissions = granted
 		r.Version++
 	}
 	return r
 }
 
-// Set returns the records of all valid credentials with other rights.
-func (u *User) Set(granted rights.Rights) (changed []rights.Record, err error) {
+// Set returns the records of all valid credentials with other permissions.
+func (u *User) Set(granted rights.Permissions) (changed []rights.Record, err error) {
 	if len(u.valid) == 0 {
 		return nil, u.unknown()
 	}
 	for _, r := range u.valid {
-		changed = append(changed, withRights(r, granted))
+		changed = append(changed, withPermissions(r, granted))
 	}
 	return changed, nil
 }
@@ -174,7 +175,7 @@ func Lacking(t rights.Table, file []rights.Record) (lacking []rights.Record, err
 		case known == nil:
 		case known.Name != r.Name || known.PublicKey != r.PublicKey || known.PSK != r.PSK:
 			return nil, fmt.Errorf("credential %v of user %q has another name or other keys in the cluster: remove its line", r.ID, r.Name)
-		case !r.Revoked && !known.Revoked && r.Version == known.Version && withRights(*known, r.Rights).Version != r.Version:
+		case !r.Revoked && !known.Revoked && r.Version == known.Version && withPermissions(*known, r.Permissions).Version != r.Version:
 			return nil, fmt.Errorf("credential %v of user %q has other rights in the cluster, with the same version: raise the version, or remove its line", r.ID, r.Name)
 		}
 		if t.Lacks(&r) {

@@ -20,7 +20,7 @@ func credential(n byte) *login.Credential {
 	return &c
 }
 
-func writes(prefixes ...string) rights.Rights { return rights.Rights{Write: prefixes} }
+func writes(prefixes ...string) rights.Permissions { return rights.Permissions{Write: prefixes} }
 
 // wrong says how an error differs from the expected one.
 func wrong(err error, want string) string {
@@ -30,7 +30,7 @@ func wrong(err error, want string) string {
 	return ""
 }
 
-// rotation lets one operator rotate while another changes the rights of the old credential.
+// rotation lets one operator rotate while another changes the permissions of the old credential.
 func rotation() string {
 	first, _ := Find(rights.Table{}, "u").Add(credential(1), writes("a"))
 	t := rights.Table{}.Merge(first)
@@ -114,7 +114,7 @@ func TestNewCredentials(t *testing.T) {
 }
 
 func TestAListRestoresTheRecords(t *testing.T) {
-	a := credential(1).Record("a", rights.Rights{Read: []string{"", "x y"}, Write: []string{"text", "\xff\n"}})
+	a := credential(1).Record("a", rights.Permissions{Read: []string{"", "x y"}, Write: []string{"text", "\xff\n"}})
 	b := credential(2).Record("b", rights.All)
 	b.Revoked = true
 	table := rights.Table{}.Merge(a, b)

@@ -209,7 +209,7 @@ const (
 	// FirstLayoutPause follows the first question about slots that have moved, and grows by a
 	// quarter up to AskAfter. So news comes at most a quarter later than it could.
 	FirstLayoutPause = millisecond
-	// MaxSuspended is how long operations wait for such news. None may come: a power cut can take
+	// MaxSuspended is how long operations wait for such news. None may come: a power loss can take
 	// the entry because of which a leader has refused them.
 	MaxSuspended = 200 * millisecond
 	// BootstrapAfter is how long a call may be under way before the client asks the nodes whether
