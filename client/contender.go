@@ -10,9 +10,9 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// maxPromptRuns bounds the runs without a pause. If a transaction still loses, turns do not help:
-// its function may write its own keys with the Client.
-const maxPromptRuns = 8
+// maxPromptAttempts bounds the runs without a pause. If a transaction still loses, turns do not
+// help: its function may write its own keys with the Client.
+const maxPromptAttempts = 8
 
 // contender is a transaction that has met a conflict or a contended key. It prepares the further
 // runs.
@@ -31,21 +31,21 @@ type contender struct {
 // lost records the conflict of a run, and reports whether the next one begins without a pause,
 // because its reads or its turn wait at the leaders.
 func (w *contender) lost(t *Txn, conflict *Error, took time.Duration) (atOnce bool) {
-	run := turn.Run{Wrote: t.hasWritten(), Took: wire.Duration(took)}
-	run.Small = len(t.entries)+len(t.cursors) <= txn.MaxQueuedKeys &&
-		!slices.ContainsFunc(t.cursors, func(cur *cursor) bool { return run.Wrote || cur.rounds > 1 })
+	attempt := turn.Attempt{Wrote: t.hasWritten(), Took: wire.Duration(took)}
+	attempt.Small = len(t.entries)+len(t.cursors) <= txn.MaxQueuedKeys &&
+		!slices.ContainsFunc(t.cursors, func(cur *cursor) bool { return attempt.Wrote || cur.rounds > 1 })
 	// If the versions of its moment are gone, a reader must keep the writers away, too.
-	run.Wrote = run.Wrote || errors.Is(t.failed, ErrTooOld)
+	attempt.Wrote = attempt.Wrote || errors.Is(t.failed, ErrTooOld)
 	e := t.find(conflict.Key)
-	rewrote := e != nil && e.read && e.written && run.Small
+	rewrote := e != nil && e.read && e.written && attempt.Small
 	if rewrote && !t.inOneShard(w.c) && w.c.hot.lost(conflict.Key) { // no reservation can help it
-		run.Small = false
+		attempt.Small = false
 	}
-	run.Small = run.Small && (!run.Wrote || !w.open) // it keeps the turn that it has
+	attempt.Small = attempt.Small && (!attempt.Wrote || !w.open) // it keeps the turn that it has
 	w.losses++
-	pauses := w.step != turn.Retry && !w.Granted() || w.losses > maxPromptRuns
+	pauses := w.step != turn.Retry && !w.Granted() || w.losses > maxPromptAttempts
 	w.last, w.related = &t.buffer, t.bulk.related
-	w.step = w.policy.Lost(run)
+	w.step = w.policy.Lost(attempt)
 	w.reserved = nil
 	if rewrote && t.inOneShard(w.c) {
 		for i := range t.entries {

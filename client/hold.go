@@ -54,7 +54,7 @@ func (n *contention) hold(ctx context.Context, b *buffer, w *contender) error {
 	for range maxResends {
 		o.plan(turn.ForTimestamp, turn.MaxLength)
 		o.addRelated(w.last, w.related)
-		o.addRun(w.last, true)
+		o.addAttempt(w.last, true)
 		switch step {
 		case turn.HoldPrefix:
 			prefix := o.commonPrefix(before)

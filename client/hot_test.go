@@ -195,7 +195,7 @@ var hotScenarios = []struct {
 		for burst := range 3 {
 			time.Sleep(2 * time.Second)
 			var adds errgroup.Group
-			db.Controls().WhileInTurn(callers, func() {
+			db.Controls().WhileIterating(callers, func() {
 				for i := range callers {
 					adds.Go(func() error { return h.add(h.ctx, db, i) })
 				}

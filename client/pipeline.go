@@ -70,7 +70,7 @@ func (t *Txn) joinPipeline(ctx context.Context, op string, keys []string) (rest 
 
 // readInNewTurn asks for a pipelined turn at the hot keys, and for the values of all keys.
 func (t *Txn) readInNewTurn(ctx context.Context, op string, hot, keys []string) (answered bool, err error) {
-	r := t.contention.run
+	r := t.contention.attempt
 	w := r.contend()
 	t.contention.turn = &w.ownTurn
 	w.plan(turn.ForRun, w.policy.Length())
@@ -102,7 +102,7 @@ func (t *Txn) readInNewTurn(ctx context.Context, op string, hot, keys []string) 
 // leavePipeline lets a run go on with ordinary turns. Others wait for a pipelined one whatever its
 // age, so that one must not wait at a further shard.
 func (n *contention) leavePipeline() {
-	n.run.mayPipeline = false
+	n.attempt.mayPipeline = false
 	if n.turn.isPipelined() {
 		n.turn.Reads = nil
 		n.turn.Parts[0].Granted = false

@@ -19,7 +19,7 @@ import (
 // together makes n calls that the client's loop takes in one turn, and returns when they are over.
 func together(db *client.Client, n int, call func(i int)) {
 	var all sync.WaitGroup
-	db.Controls().WhileInTurn(n, func() {
+	db.Controls().WhileIterating(n, func() {
 		for i := range n {
 			all.Go(func() { call(i) })
 		}

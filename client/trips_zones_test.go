@@ -138,7 +138,7 @@ func endsUnconfirmed(t *testing.T) (wrong string) {
 					}
 				}))
 				results := make(chan error)
-				db.Controls().WhileInTurn(callers, func() {
+				db.Controls().WhileIterating(callers, func() {
 					for range callers {
 						go func() { results <- db.View(ctx, fn) }()
 					}

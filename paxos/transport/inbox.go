@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// turnBytes bounds what one Recv takes from an inbox, unless a single frame is larger. So small
-	// datagrams and ticks do not have to wait for long.
-	turnBytes = 1 << 20
+	// iterationBytes bounds what one Recv takes from an inbox, unless a single frame is larger. So
+	// small datagrams and ticks do not have to wait for long.
+	iterationBytes = 1 << 20
 	// nodeInboxBytes bounds the bytes of frames from nodes that are being received or wait for the
 	// owner. clientInboxBytes does the same for clients. One frame may exceed each bound, so that
 	// frames which wait for each other's memory do not wait for ever.
@@ -170,7 +170,7 @@ func (b *inbox) pop(into []Datagram) (n int) {
 	defer b.mu.Unlock()
 	for size := 0; n < min(len(into), len(b.items)); n++ {
 		r := &b.items[n]
-		if size += len(r.data); n > 0 && size > turnBytes {
+		if size += len(r.data); n > 0 && size > iterationBytes {
 			break
 		}
 		into[n] = Datagram{Addr: r.from, Data: r.data}

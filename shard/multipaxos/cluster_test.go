@@ -187,7 +187,7 @@ func (c *cluster) step() {
 			n.boot()
 		}
 		if n.engine != nil {
-			n.turn(inboxes[i])
+			n.iterate(inboxes[i])
 		}
 	}
 }
@@ -248,7 +248,7 @@ func (c *cluster) each(names string, do func(*node)) {
 
 func up(n *node) { n.down = false }
 
-func (n *node) turn(in []letter) {
+func (n *node) iterate(in []letter) {
 	c, t := n.c, n.c.instant()
 	n.engine.SetMetadata(c.past, c.metadata)
 	if !n.diskHangs {
@@ -258,7 +258,7 @@ func (n *node) turn(in []letter) {
 	for _, l := range in {
 		n.engine.StepFrom(t, clientAddr, l.from, l.frame)
 	}
-	if c.now.Sub(1)%turn == 0 {
+	if c.now.Sub(1)%iteration == 0 {
 		n.engine.Tick(t)
 	}
 	for n.engine != nil && n.carryOut(n.engine.Ready(t)) {

@@ -15,11 +15,11 @@ type link struct{ from, to int }
 
 // fill lets the queues of links grow to a length, so slowly that nobody misses anybody.
 func (c *clocked) fill(length wire.Duration, links ...link) {
-	for lag := wire.Duration(0); lag <= length; lag += turn {
+	for lag := wire.Duration(0); lag <= length; lag += iteration {
 		for _, l := range links {
 			c.lag[l.from][l.to] = lag
 		}
-		c.run(turn)
+		c.run(iteration)
 	}
 	c.run(length)
 }
@@ -45,7 +45,7 @@ func (c *clocked) putBrief() wire.Time {
 // endsEarly waits until that key is gone.
 func (c *clocked) endsEarly(until wire.Time) string {
 	for c.leader().engine.Participant().Value([]byte("brief")).Found {
-		c.run(turn)
+		c.run(iteration)
 		if c.now > until.Add(2*wire.Second) {
 			return "the key does not expire"
 		}

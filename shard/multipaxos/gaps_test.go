@@ -67,7 +67,7 @@ func gapsUnderACheckpoint(t *testing.T) {
 	held := state.Footprint() + e.Gaps()
 	checkpoint.Release()
 	for range 100 {
-		g.run(turn)
+		g.run(iteration)
 		see(state.Footprint()+e.Gaps() <= held, "the compaction needs no memory")
 	}
 	see(e.Gaps() < 1<<20, "the gaps close after it")

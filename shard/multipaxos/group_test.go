@@ -23,7 +23,7 @@ const (
 	theCluster wire.ClusterID = 7
 	theShard   wire.ShardID   = 0
 	members                   = 3
-	turn                      = 2 * wire.Millisecond
+	iteration                 = 2 * wire.Millisecond
 )
 
 var (
@@ -177,7 +177,7 @@ func (g *shard) step(m *member, in ...transport.Datagram) {
 // run lets time pass.
 func (g *shard) run(d wire.Duration) {
 	g.tb.Helper()
-	for end := g.now.Add(d); g.now < end; g.now = g.now.Add(turn) {
+	for end := g.now.Add(d); g.now < end; g.now = g.now.Add(iteration) {
 		g.underWay = slices.DeleteFunc(g.underWay, func(d lagging) bool {
 			if d.arrives <= g.now {
 				g.members[d.to].inbox = append(g.members[d.to].inbox, d.Datagram)
@@ -201,7 +201,7 @@ func (g *shard) leader() *member {
 				return m
 			}
 		}
-		g.run(turn)
+		g.run(iteration)
 	}
 	g.tb.Fatal("no leader within two seconds")
 	return nil
@@ -218,7 +218,7 @@ func (g *shard) ask(kind wire.Kind, body []byte) wire.Frame {
 			transport.Each(d.Data, g.keys, func(f wire.Frame) { answer = f })
 			return answer
 		}
-		g.run(turn)
+		g.run(iteration)
 	}
 	g.tb.Fatalf("no answer to a %v", kind)
 	return wire.Frame{}

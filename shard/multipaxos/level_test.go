@@ -47,14 +47,14 @@ func (g *shard) staysOut(r wire.ReplicaID) {
 	g.tb.Helper()
 	m := g.members[r]
 	for range 500 {
-		g.run(turn)
+		g.run(iteration)
 		if m.engine.State().UnknownLevel != 0 {
 			break
 		}
 	}
 	incarnation := m.engine.State().Incarnation
 	for range 500 {
-		g.run(turn)
+		g.run(iteration)
 		if s := m.engine.State(); s.Status != paxos.Recovering || s.UnknownLevel != newer || s.Level > feature.Newest || s.Incarnation != incarnation {
 			g.tb.Fatalf("member %d: %v at level %d, unknown %d, incarnation %d after %d", r, s.Status, s.Level, s.UnknownLevel, s.Incarnation, incarnation)
 		}
@@ -121,7 +121,7 @@ func TestNoLevelRisesWhileAMemberIsAway(t *testing.T) {
 		}
 	}
 	leader := g.leader()
-	for end := g.now.Add(wire.Second); g.now < end; g.now = g.now.Add(turn) {
+	for end := g.now.Add(wire.Second); g.now < end; g.now = g.now.Add(iteration) {
 		for _, m := range g.members {
 			if in := m.inbox; m != g.members[2] {
 				m.inbox = nil
@@ -169,7 +169,7 @@ func TestAMemberLeavesAtAnUnknownLevel(t *testing.T) {
 		}
 		before := old.engine.State()
 		g.raise()
-		g.run(20 * turn)
+		g.run(20 * iteration)
 		g.members[2] = old
 		g.staysOut(2)
 		if s := old.engine.State(); s.Incarnation <= before.Incarnation {
@@ -234,7 +234,7 @@ func (g *shard) outside() int {
 		if settled {
 			return out
 		}
-		g.run(turn)
+		g.run(iteration)
 	}
 	g.tb.Fatal("a member neither takes part nor stays out")
 	return -1

@@ -29,7 +29,7 @@ func fullShardWith(t *testing.T, values int) (*shard, *writer, *member) {
 	g.settled()
 	leader.engine.SetJournal(func() bool { return true })
 	leader.engine.SetMemory(func(taken int64) int64 { return taken }, list("abc"))
-	g.run(turn)
+	g.run(iteration)
 	return g, w, leader
 }
 
@@ -51,7 +51,7 @@ func (g *shard) copying(bytes uint64) {
 		}
 	}
 	for range 100 {
-		if g.run(turn); back.engine.State().Snapshots.BytesIn > bytes {
+		if g.run(iteration); back.engine.State().Snapshots.BytesIn > bytes {
 			return
 		}
 	}
@@ -74,7 +74,7 @@ var budgetStories = map[string]func(*testing.T){
 		hurry, pause := leader.engine.Pressure()
 		see(hurry && !pause, "the checkpoint hurries, and the leader goes on")
 		checkpoint.Release()
-		g.run(turn)
+		g.run(iteration)
 		see(w.goesOn(), "writes go on")
 	},
 	"pause-for-passed-keys": func(t *testing.T) {
@@ -86,7 +86,7 @@ var budgetStories = map[string]func(*testing.T){
 		w.write(keys/1000, 1000, keys)
 		e.SetJournal(func() bool { return true })
 		e.SetMemory(func(taken int64) int64 { return taken }, list("abc"))
-		g.run(turn)
+		g.run(iteration)
 		_, pause := e.Pressure()
 		see(pause, "the checkpoint keeps too much")
 		_, cursor, _, _ := checkpoint.Piece(nil, keys*60)
@@ -108,7 +108,7 @@ func copyFreesItsPast(t *testing.T) {
 	g.copying(500 << 10)
 	for range 7 {
 		see(w.goesOn(), "no writer waits")
-		g.run(20 * turn)
+		g.run(20 * iteration)
 	}
 	g.tap, g.members[2] = nil, g.boot(2, g.members[2].disk, replica.UserSpace{})
 	g.run(wire.Second)
@@ -142,7 +142,7 @@ func slowCopyEnds(t *testing.T) {
 	}
 	for back.engine.State().Snapshots.Restored == 0 {
 		waited = !w.goesOn() || waited
-		g.run(20 * turn)
+		g.run(20 * iteration)
 		see(leader.engine.State().Snapshots.Taken == 1 && g.now.Sub(began) < 10*wire.Second, "the first copy ends")
 		state := leader.engine.Participant()
 		see(state.Kept() < state.Footprint()/8, "the budget holds")

@@ -85,30 +85,30 @@ var syncStories = map[string]func(*testing.T){
 	"noted-before-synced": repliesWaitForDisks,
 	"early-before-synced": repliesWaitForDisks,
 	"held-replies-unbounded": func(t *testing.T) {
-		g, proposal := syncedShard(t, 10*turn)
+		g, proposal := syncedShard(t, 10*iteration)
 		for range 5000 {
 			g.step(g.members[1], proposal)
 		}
-		n := g.promisesWithin(12 * turn)
+		n := g.promisesWithin(12 * iteration)
 		see(n > 0 && n < 5000, fmt.Sprint("some of the replies are held: ", n))
 	},
 	"fast-path-saves-the-disk": func(t *testing.T) {
-		g, _ := syncedShard(t, 20*turn)
+		g, _ := syncedShard(t, 20*iteration)
 		w := newWriter(g)
 		var reply txn.TxnReply
 		see(txn.TxnReplyBody.Decode(g.ask(wire.KindSubmit, g.submit(9, w.session.Session, "k", "v")).Body, &reply) == nil, "a put is answered")
-		see(reply.Early && reply.Saves == turn, fmt.Sprint("the leader offers to save a round trip: ", reply.Saves))
+		see(reply.Early && reply.Saves == iteration, fmt.Sprint("the leader offers to save a round trip: ", reply.Saves))
 	},
 }
 
 // repliesWaitForDisks also repeats the proposal at a follower whose log has it by then.
 func repliesWaitForDisks(t *testing.T) {
-	g, proposal := syncedShard(t, 10*turn)
+	g, proposal := syncedShard(t, 10*iteration)
 	for _, m := range g.members {
 		g.step(m, proposal)
 	}
-	see(g.promisesWithin(3*turn) == 0, "nobody answers at once")
+	see(g.promisesWithin(3*iteration) == 0, "nobody answers at once")
 	g.step(g.members[1], proposal)
-	see(g.promisesWithin(7*turn) == 0, "nobody answers before its disk has the proposal")
-	see(g.promisesWithin(turn) == members+1, "all answer then")
+	see(g.promisesWithin(7*iteration) == 0, "nobody answers before its disk has the proposal")
+	see(g.promisesWithin(iteration) == members+1, "all answer then")
 }

@@ -37,7 +37,7 @@ func proposeToAll(t *testing.T, g *shard) (decided bool, answers map[wire.Kind]i
 	for _, m := range g.members {
 		m.inbox = append(m.inbox, g.datagram(clientAddr, g.client(wire.KindPropose, proposal.Append(nil)), g.keys.Client))
 	}
-	g.run(4 * turn)
+	g.run(4 * iteration)
 	var tally tapir.Tally
 	answers = map[wire.Kind]int{}
 	for _, d := range g.answers {

@@ -37,8 +37,8 @@ func (g *shard) callsFor(kind wire.Kind, body []byte) calls {
 			}
 		}
 	}
-	g.run(turn)
-	g.now = g.now.Add(-turn / 2)
+	g.run(iteration)
+	g.now = g.now.Add(-iteration / 2)
 	for range members {
 		deliver()
 	}

@@ -30,7 +30,7 @@ func wrongLogRoom(t *testing.T) string {
 		if c.small == 1 {
 			g.members[1].engine.SetMemory(func(taken int64) int64 { return taken + free }, names)
 		}
-		g.run(50 * turn)
+		g.run(50 * iteration)
 		g.members[2] = g.boot(2, g.members[2].disk, replica.UserSpace{})
 		if c.small == 2 { // it has room for its limit twice
 			g.members[2].engine.SetMemory(func(int64) int64 { return (state + free) / 2 }, names)
@@ -40,7 +40,7 @@ func wrongLogRoom(t *testing.T) string {
 				to.inbox = nil
 			}
 		}
-		g.run(25 * turn)
+		g.run(25 * iteration)
 		longest, base := 0, leader.engine.State().Applied
 		for n := 0; leader.engine.State().Base <= base && n < 300; n++ {
 			w.write(5, 20, keys)
@@ -72,7 +72,7 @@ func TestSlowALargeStateIsNotCopiedAfterAnAbsence(t *testing.T) {
 	}
 	g.settled()
 	leader.engine.SetMemory(func(int64) int64 { return 1 << 40 }, []string{"a", "b", "c"})
-	g.run(50 * turn)
+	g.run(50 * iteration)
 	taken := leader.engine.State().Snapshots.Taken
 	g.tap = func(to *member, _ transport.Datagram) {
 		if to == g.members[2] {

@@ -31,7 +31,7 @@ func newWriter(g *shard) *writer {
 func (w *writer) write(n, each, keys int) {
 	w.g.step(w.g.leader(), w.transactions(n, each, keys)...)
 	w.g.answers = nil
-	w.g.run(3 * turn)
+	w.g.run(3 * iteration)
 }
 
 func (w *writer) transactions(n, each, keys int) []transport.Datagram {
@@ -52,7 +52,7 @@ func (w *writer) transactions(n, each, keys int) []transport.Datagram {
 func (g *shard) settled() {
 	g.tb.Helper()
 	for range 1000 {
-		g.run(turn)
+		g.run(iteration)
 		a, b, c := g.members[0].engine.State(), g.members[1].engine.State(), g.members[2].engine.State()
 		if a.Status == paxos.Normal && b.Status == paxos.Normal && c.Status == paxos.Normal &&
 			a.Applied == a.Last && b.Applied == a.Last && c.Applied == a.Last {
@@ -123,7 +123,7 @@ func TestShardServesWhileStateIsSent(t *testing.T) {
 			ahead++
 		}
 	}
-	for turns := 0; back.engine.State().Status != paxos.Normal; turns++ {
+	for iterations := 0; back.engine.State().Status != paxos.Normal; iterations++ {
 		before := leader.engine.State()
 		w.write(1, 1, keys)
 		after := leader.engine.State()
@@ -133,7 +133,7 @@ func TestShardServesWhileStateIsSent(t *testing.T) {
 		if after.Applied > before.Applied && after.Snapshots.BytesOut > before.Snapshots.BytesOut {
 			served++
 		}
-		if turns > 2000 {
+		if iterations > 2000 {
 			t.Fatalf("no end: %+v", back.engine.State())
 		}
 	}

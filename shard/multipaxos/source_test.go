@@ -61,7 +61,7 @@ func longestBurst(t *testing.T, before func(*shard, *writer)) (longest int) {
 	for n := 0; back.engine.State().Snapshots.Restored == 0; n++ {
 		see(n < 1000, "the copy ends")
 		before(g, w)
-		g.run(turn)
+		g.run(iteration)
 	}
 	g.settled()
 	return longest

@@ -77,7 +77,7 @@ func (c *clocked) pass(d wire.Duration) {
 		for key, at := range c.written {
 			v, left := e.Participant().Value([]byte(key)), ttl-c.now.Sub(at)
 			reported := wire.Duration(int64(v.Expires) - e.Wall())
-			if c.wrong == "" && (left > 10*turn && !v.Found || v.Found && (left < -precision || max(reported-left, left-reported) > precision)) {
+			if c.wrong == "" && (left > 10*iteration && !v.Found || v.Found && (left < -precision || max(reported-left, left-reported) > precision)) {
 				c.wrong = fmt.Sprintf("%q has %d ms left: it exists: %v, with %d ms", key, left/wire.Millisecond, v.Found, reported/wire.Millisecond)
 			}
 		}

@@ -59,7 +59,7 @@ func TestDisksThatFailCostNoData(t *testing.T) {
 		})
 	}
 	silent := func(d wire.Duration) { // without the leader
-		for end := g.now.Add(d); g.now < end; g.now = g.now.Add(turn) {
+		for end := g.now.Add(d); g.now < end; g.now = g.now.Add(iteration) {
 			for _, m := range g.members {
 				if m != leader {
 					in := m.inbox

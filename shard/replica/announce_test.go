@@ -28,7 +28,7 @@ func (e *announcer) Ready(replica.Instant) replica.Ready {
 	return replica.Ready{}
 }
 
-func TestTheEngineHasATurnBeforeALargeRequest(t *testing.T) {
+func TestTheEngineHasAnIterationBeforeALargeRequest(t *testing.T) {
 	for _, kind := range []wire.Kind{wire.KindSubmit, wire.KindLoad} {
 		e := &announcer{}
 		e.r = replica.New(replica.Config{DatagramBytes: 1400}, e, &replica.MemoryDisk{}, replica.UserSpace{})

@@ -12,14 +12,14 @@ const (
 	// burstBytes is the most that one turn takes of requests without a backlog: about a thousand.
 	burstBytes = 256 << 10
 	// fullBatch is the most packets that a socket returns at once, unless it joins them. After
-	// fullTurns such batches in succession it has a long queue.
-	fullBatch, fullTurns = 32, 4
+	// fullIterations such batches in succession it has a long queue.
+	fullBatch, fullIterations = 32, 4
 	// packetBytes of a GSO batch count as a packet. That is fewer than it has, because the last GSO
 	// batch of a full batch is usually incomplete.
 	packetBytes = 1 << 10
-	// turnBytes is what one turn takes from a backlog. After a full batch it takes shortTurnBytes,
-	// so that the queue moves out of the socket.
-	turnBytes, shortTurnBytes = 64 << 10, 8 << 10
+	// iterationBytes is what one turn takes from a backlog. After a full batch it takes
+	// shortIterationBytes, so that the queue moves out of the socket.
+	iterationBytes, shortIterationBytes = 64 << 10, 8 << 10
 	// maxBacklogBytes bounds a backlog. A turn also takes what exceeds it.
 	maxBacklogBytes = 16 << 20
 	// minDatagramCost is the least size with which a datagram counts.
@@ -33,10 +33,10 @@ const (
 // Messages of replicas overtake them. In the socket they would wait behind the requests, for longer
 // than the election timeout, and the shard would replace one busy leader after the other.
 type backlog struct {
-	requests []transport.Datagram // copies, the oldest first
-	bytes    int                  // their cost
-	full     int                  // batches in succession
-	turn     []transport.Datagram // memory of next
+	requests  []transport.Datagram // copies, the oldest first
+	bytes     int                  // their cost
+	full      int                  // batches in succession
+	iteration []transport.Datagram // memory of next
 }
 
 // cost returns with how many bytes a datagram counts, or 0 if it must not wait.
@@ -49,8 +49,8 @@ func cost(d *transport.Datagram) int {
 
 // next takes the datagrams that have arrived, and returns those of the next turn.
 func (b *backlog) next(in []transport.Datagram) []transport.Datagram {
-	clear(b.turn)
-	b.turn = b.turn[:0]
+	clear(b.iteration)
+	b.iteration = b.iteration[:0]
 	arrived, packets := 0, 0
 	for i := range in {
 		arrived += len(in[i].Data)
@@ -58,11 +58,11 @@ func (b *backlog) next(in []transport.Datagram) []transport.Datagram {
 			packets += len(in[i].Data) / packetBytes
 		}
 	}
-	take := shortTurnBytes
+	take := shortIterationBytes
 	if b.full++; packets < fullBatch {
-		b.full, take = 0, turnBytes
+		b.full, take = 0, iterationBytes
 	}
-	if b.bytes == 0 && b.full < fullTurns && arrived <= burstBytes {
+	if b.bytes == 0 && b.full < fullIterations && arrived <= burstBytes {
 		return in
 	}
 	for _, d := range in {
@@ -70,13 +70,13 @@ func (b *backlog) next(in []transport.Datagram) []transport.Datagram {
 			d.Data = bytes.Clone(d.Data)
 			b.requests, b.bytes = append(b.requests, d), b.bytes+n
 		} else {
-			b.turn = append(b.turn, d)
+			b.iteration = append(b.iteration, d)
 		}
 	}
 	for rest := min(max(b.bytes-take, 0), maxBacklogBytes); b.bytes > rest; {
-		b.turn, b.bytes = append(b.turn, b.requests[0]), b.bytes-cost(&b.requests[0])
+		b.iteration, b.bytes = append(b.iteration, b.requests[0]), b.bytes-cost(&b.requests[0])
 		b.requests[0] = transport.Datagram{}
 		b.requests = b.requests[1:]
 	}
-	return b.turn
+	return b.iteration
 }

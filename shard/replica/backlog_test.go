@@ -16,7 +16,7 @@ func TestBacklog(t *testing.T) {
 func overtake(t *testing.T, batch, size int) {
 	var b backlog
 	var sent, taken wire.Op
-	turn := func(in []transport.Datagram) (requests, others int) {
+	iteration := func(in []transport.Datagram) (requests, others int) {
 		for _, d := range b.next(in) {
 			if f, _, _, _ := wire.Parse(d.Data); f.Kind == wire.KindAccepted {
 				others++
@@ -36,13 +36,13 @@ func overtake(t *testing.T, batch, size int) {
 			}
 			in[i].Data, _ = f.Append(in[i].Data[:0]) // the transport reuses its buffers, too
 		}
-		requests, others := turn(in)
-		if others != 1 || round == fullTurns && requests != shortTurnBytes/size || b.bytes > maxBacklogBytes {
+		requests, others := iteration(in)
+		if others != 1 || round == fullIterations && requests != shortIterationBytes/size || b.bytes > maxBacklogBytes {
 			t.Fatalf("turn %d has %d requests and %d other messages; %d bytes wait", round, requests, others, b.bytes)
 		}
 	}
 	for b.bytes > 0 {
-		turn(nil)
+		iteration(nil)
 	}
 	if taken != sent {
 		t.Errorf("%d of %d requests were processed", taken, sent)

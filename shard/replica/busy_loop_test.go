@@ -58,16 +58,16 @@ func TestTheEngineLearnsTheLoadOfItsLoop(t *testing.T) {
 	})
 }
 
-func TestAQuestionWaitsForTheTurnAfterAPause(t *testing.T) {
+func TestAQuestionWaitsForTheIterationAfterAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn, err := transport.NewNetwork().Listen(at(0, 0))
 		if err != nil {
 			t.Fatal(err)
 		}
-		turns, left := &workConn{conn, &worker{}, []time.Duration{time.Minute, time.Minute, 0}}, -1
-		r := replica.New(replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0)}, DatagramBytes: 1400}, turns.engine, &replica.MemoryDisk{}, replica.UserSpace{})
-		l := replica.NewLoop(r, turns, replica.SystemClock{})
-		go func() { _ = l.Do(t.Context(), func(*replica.Replica) { left = len(turns.work) }) }()
+		iterations, left := &workConn{conn, &worker{}, []time.Duration{time.Minute, time.Minute, 0}}, -1
+		r := replica.New(replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0)}, DatagramBytes: 1400}, iterations.engine, &replica.MemoryDisk{}, replica.UserSpace{})
+		l := replica.NewLoop(r, iterations, replica.SystemClock{})
+		go func() { _ = l.Do(t.Context(), func(*replica.Replica) { left = len(iterations.work) }) }()
 		if err := l.Run(t.Context()); err != nil || left != 1 {
 			t.Errorf("it is answered with %d of 3 turns left: %v", left, err)
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/anodekv/anode/paxos/wire"
 )
 
-func TestOnlyALateTurnWithoutWorkIsAStall(t *testing.T) {
+func TestOnlyALateIterationWithoutWorkIsAStall(t *testing.T) {
 	const ms = wire.Millisecond
 	for work, want := range map[wire.Duration]fitness.Cause{2 * ms: fitness.Processor, 40 * ms: fitness.None} {
 		r := &Replica{fitness: new(fitness.Member)}

@@ -9,5 +9,5 @@ import (
 )
 
 func TestMutantLateUnreported(t *testing.T) {
-	mutant.Catch(t, "late-unreported", "a late turn", func() string { return lateTurn(t) })
+	mutant.Catch(t, "late-unreported", "a late turn", func() string { return lateIteration(t) })
 }

@@ -23,9 +23,9 @@ type punctual struct {
 
 func (e *punctual) Late(_ replica.Instant, by wire.Duration) { e.late = append(e.late, by) }
 
-// lateTurn makes turns on time and a late one. It returns what the engine has learned, if that is
-// wrong.
-func lateTurn(t *testing.T) string {
+// lateIteration makes turns on time and a late one. It returns what the engine has learned, if that
+// is wrong.
+func lateIteration(t *testing.T) string {
 	e := &punctual{}
 	r := replica.New(replica.Config{DatagramBytes: 1400}, e, &replica.MemoryDisk{}, replica.UserSpace{})
 	now := wire.Time(wire.Second)
@@ -42,8 +42,8 @@ func lateTurn(t *testing.T) string {
 	return ""
 }
 
-func TestTheEngineLearnsOfALateTurn(t *testing.T) {
-	if wrong := lateTurn(t); wrong != "" {
+func TestTheEngineLearnsOfALateIteration(t *testing.T) {
+	if wrong := lateIteration(t); wrong != "" {
 		t.Error(wrong)
 	}
 }

@@ -19,8 +19,9 @@ const (
 	recvBatch = 128
 	// questions limits the waiting calls of [Loop.Do].
 	questions = 64
-	// longTurn is the length from which a replica's idea of the time is too old to answer them.
-	longTurn = time.Second
+	// longIteration is the length from which a replica's idea of the time is too old to answer
+	// them.
+	longIteration = time.Second
 )
 
 // ErrStopped is returned by [Loop.Do] if the replica no longer runs.
@@ -58,7 +59,7 @@ func (l *Loop) Run(ctx context.Context) error {
 		if asked {
 			wait = min(wait, times.TickEvery)
 		}
-		turn, err := l.receive(now, in, time.Duration(wait))
+		iteration, err := l.receive(now, in, time.Duration(wait))
 		l.replica.AfterWait()
 		if err != nil {
 			if errors.Is(err, net.ErrClosed) {
@@ -68,12 +69,12 @@ func (l *Loop) Run(ctx context.Context) error {
 		}
 		began := time.Since(start)
 		now = l.clock.Now()
-		if err := l.replica.Step(now, turn, l.conn); err != nil {
+		if err := l.replica.Step(now, iteration, l.conn); err != nil {
 			return err
 		}
 		// The process may have been paused in this turn. Its replica would then claim to be in
 		// step, until the next turn tells it the time.
-		l.outdated = !l.outdated && time.Since(start)-began > longTurn
+		l.outdated = !l.outdated && time.Since(start)-began > longIteration
 		asked = l.outdated || l.answer()
 		l.worked(began, time.Since(start))
 		if l.busy.Share > fullAbove {

@@ -40,7 +40,7 @@ func running(t *testing.T, r *replica.Replica) (l *replica.Loop, stop func() err
 	return l, func() error { cancel(); return <-ended }
 }
 
-func TestDoRunsBetweenTurns(t *testing.T) {
+func TestDoRunsBetweenIterations(t *testing.T) {
 	own := newReplica()
 	l, stop := running(t, own)
 	var asked int // by the loop's goroutine alone: the race detector sees to it
@@ -253,10 +253,10 @@ func TestAfterAFullJournalMessagesComeBeforeTheTime(t *testing.T) {
 	r := replica.New(replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0), at(0, 1)}, Journal: &fullJournal{}},
 		e, &replica.MemoryDisk{}, replica.UserSpace{})
 	var now replica.Instant
-	for turn, want := range []int{1, 1, 1, 2} { // the journal has room in the third turn
+	for iteration, want := range []int{1, 1, 1, 2} { // the journal has room in the third turn
 		now.Now = now.Now.Add(100 * wire.Millisecond)
 		if err := r.Step(now, nil, conn); err != nil || e.ticks != want {
-			t.Fatalf("turn %d: %d ticks, want %d: %v", turn, e.ticks, want, err)
+			t.Fatalf("turn %d: %d ticks, want %d: %v", iteration, e.ticks, want, err)
 		}
 	}
 }

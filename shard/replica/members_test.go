@@ -49,15 +49,15 @@ func nodesAt(hosts ...int) map[string]wire.Addr {
 	return nodes
 }
 
-// memberC returns the armed replica of node c among a, b and c. turn runs one turn of it, and
+// memberC returns the armed replica of node c among a, b and c. iteration runs one turn of it, and
 // returns what has happened.
-func memberC(t *testing.T) (n *named, r *replica.Replica, turn func(...transport.Datagram) string) {
+func memberC(t *testing.T) (n *named, r *replica.Replica, iteration func(...transport.Datagram) string) {
 	n = &named{members: paxos.Membership{Names: []string{"a", "b", "c"}, Self: 2}}
 	r = replica.New(replica.Config{
 		Name: "c", Nodes: nodesAt(0, 1, 2, 3), Journal: n, PinDir: "bpf", Offloads: replica.AllOffloads, DatagramBytes: 1400,
 		Members: func(m paxos.Membership) { n.note(strings.Join(m.Names, "")) },
 	}, n, &replica.MemoryDisk{}, regrouped{kernel{follower: &n.follower}})
-	turn = func(in ...transport.Datagram) string {
+	iteration = func(in ...transport.Datagram) string {
 		t.Helper()
 		var out post
 		n.steps = nil
@@ -69,8 +69,8 @@ func memberC(t *testing.T) (n *named, r *replica.Replica, turn func(...transport
 		}
 		return strings.Join(n.steps, ", ")
 	}
-	turn()
-	return n, r, turn
+	iteration()
+	return n, r, iteration
 }
 
 // The kernel would go on sending to the old address.
@@ -83,13 +83,13 @@ func TestAChangedAddressArmsTheOffloadAgain(t *testing.T) {
 // moveMember changes the address of a stranger and of a member. It returns what happened, if that
 // is wrong.
 func moveMember(t *testing.T) string {
-	_, r, turn := memberC(t)
+	_, r, iteration := memberC(t)
 	r.LocateNodes(nil, nodesAt(0, 1, 2, 8))
-	if got := turn(); got != "" {
+	if got := iteration(); got != "" {
 		return "for a node that is no member: " + got
 	}
 	r.LocateNodes(nil, nodesAt(9, 1, 2, 8))
-	if got := turn(); got != "fence, append, 2 [10.0.0.9:7000 10.0.0.1:7000 10.0.0.2:7000], arm" {
+	if got := iteration(); got != "fence, append, 2 [10.0.0.9:7000 10.0.0.1:7000 10.0.0.2:7000], arm" {
 		return "for a member: " + got
 	}
 	return ""
@@ -104,13 +104,13 @@ func TestFramesAndTheOffloadFollowTheMembers(t *testing.T) {
 // changeMembers lets a replica enter a configuration under another number. It returns what
 // happened, if that is wrong.
 func changeMembers(t *testing.T) string {
-	n, _, turn := memberC(t)
+	n, _, iteration := memberC(t)
 	n.next = replica.Ready{Fence: true}
-	turn()
+	iteration()
 	notice := wire.Frame{Header: wire.Header{Kind: wire.KindNotice}}
 	n.next = replica.Ready{Arm: true, Members: &paxos.Membership{Epoch: 1, Names: []string{"c", "b", "d"}},
 		Send: []paxos.Envelope{{To: 2, Frame: notice}, {To: paxos.Guest, Node: "a", Frame: notice}}}
-	if got := turn(); got != "cbd, 0 [10.0.0.2:7000 10.0.0.1:7000 10.0.0.3:7000], arm, to 10.0.0.3:7000, to 10.0.0.0:7000" {
+	if got := iteration(); got != "cbd, 0 [10.0.0.2:7000 10.0.0.1:7000 10.0.0.3:7000], arm, to 10.0.0.3:7000, to 10.0.0.0:7000" {
 		return got
 	}
 	return ""
@@ -130,8 +130,8 @@ func TestFramesOfKnownNodesAreAdmitted(t *testing.T) {
 		"an unknown node":           {7, wire.Header{Kind: wire.KindNotice, Sender: paxos.Guest}, ""},
 		"a guest's test of offload": {3, wire.Header{Kind: wire.KindAccept, Sender: paxos.Guest}, ""},
 	} {
-		_, _, turn := memberC(t)
-		if got := turn(datagram(t, c.host, wire.Frame{Header: c.header, Body: make([]byte, 8)})); got != c.want {
+		_, _, iteration := memberC(t)
+		if got := iteration(datagram(t, c.host, wire.Frame{Header: c.header, Body: make([]byte, 8)})); got != c.want {
 			t.Errorf("%s: %q", name, got)
 		}
 	}
@@ -154,9 +154,9 @@ func TestAReplicaThatHasLeftDoesNothing(t *testing.T) {
 
 // leave lets an armed replica leave. It returns what happened, if that is wrong.
 func leave(t *testing.T) string {
-	n, r, turn := memberC(t)
+	n, r, iteration := memberC(t)
 	n.next = replica.Ready{Left: true}
-	got := []string{turn(), turn(datagram(t, 1, wire.Frame{Header: wire.Header{Kind: wire.KindHeartbeat, Sender: 1}}))}
+	got := []string{iteration(), iteration(datagram(t, 1, wire.Frame{Header: wire.Header{Kind: wire.KindHeartbeat, Sender: 1}}))}
 	if !r.Left() || !slices.Equal(got, []string{"fence", ""}) {
 		return fmt.Sprint(r.Left(), got)
 	}

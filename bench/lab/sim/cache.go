@@ -22,21 +22,21 @@ import (
 
 // Situations of the offload read. The program also counts hits, and misses by their reason.
 const (
-	entryChecked     = "entry of the kernel compared with its replica"
-	entryOverwritten = "table of the kernel full, so that entries are overwritten"
-	entryExpiring    = "entry of the kernel for a key that expires"
-	hitBetween       = "hit between two steps of the process"
-	hitAroundTurn    = "turn of the process between two steps of a read in the kernel"
-	hitPaused        = "hit at a paused leader"
-	hitDeposed       = "hit at a deposed leader"
-	hitByLease       = "hit within a lease"
-	hitOfUser        = "hit of a user"
+	entryChecked       = "entry of the kernel compared with its replica"
+	entryOverwritten   = "table of the kernel full, so that entries are overwritten"
+	entryExpiring      = "entry of the kernel for a key that expires"
+	hitBetween         = "hit between two steps of the process"
+	hitAroundIteration = "turn of the process between two steps of a read in the kernel"
+	hitPaused          = "hit at a paused leader"
+	hitDeposed         = "hit at a deposed leader"
+	hitByLease         = "hit within a lease"
+	hitOfUser          = "hit of a user"
 )
 
 // readSituations lists the situations of the offload read.
 func readSituations(m Mode) []Situation {
 	all := within(enough, plainHit, entryChecked, "kernel: read_absent", "kernel: read_sampled")
-	all = append(all, within(soon, entryExpiring, hitBetween, hitAroundTurn, "kernel: read_fenced")...)
+	all = append(all, within(soon, entryExpiring, hitBetween, hitAroundIteration, "kernel: read_fenced")...)
 	if !m.Power && !m.Lasting {
 		all = append(all, within(soon, entryOverwritten, hitPaused, hitByLease)...)
 		all = append(all, within(late, hitDeposed, "kernel: read_late", "kernel: read_no_lease")...)

@@ -29,7 +29,7 @@ func storedWithoutAMessage() error {
 			for _, f := range shard {
 				if waited < enough && f.offload != nil && len(f.inbox) == 0 && !f.turning && f.offload.slot.Pending() > 0 && !f.offload.slot.State.Fenced() {
 					before := f.replica.Offload()
-					f.turn()
+					f.iterate()
 					after := f.replica.Offload()
 					if after.ClaimsLost > before.ClaimsLost {
 						continue // the kernel has stored an entry during the turn

@@ -108,12 +108,12 @@ func (d *driver) receive(in transport.Datagram) {
 func (d *driver) plan() {
 	if !d.planned {
 		d.planned = true
-		d.s.w.after(d.s.w.between(2*wire.Microsecond, 20*wire.Microsecond), d.turn)
+		d.s.w.after(d.s.w.between(2*wire.Microsecond, 20*wire.Microsecond), d.iterate)
 	}
 }
 
-// turn receives, sends, and completes calls.
-func (d *driver) turn() {
+// iterate receives, sends, and completes calls.
+func (d *driver) iterate() {
 	d.planned = false
 	for _, in := range d.inbox {
 		d.ticket.each(in.Data, func(f wire.Frame) { d.step(in.Addr, &f) })

@@ -81,12 +81,12 @@ type hosted struct {
 	// stepped wraps the engine in a run with the offload read.
 	stepped *steppedEngine
 	// killed is the engine that was killed last, or nil.
-	killed  *multipaxos.Engine
-	starts  int // number of starts; turns that were scheduled in an earlier incarnation have no effect
-	inbox   []transport.Datagram
-	planned bool
-	turning bool
-	turns   int
+	killed     *multipaxos.Engine
+	starts     int // number of starts; turns that were scheduled in an earlier incarnation have no effect
+	inbox      []transport.Datagram
+	planned    bool
+	turning    bool
+	iterations int
 	// turnedAt is when the last turn began, and sleepsUntil when the next one does at the latest.
 	// alarmAt is that of the latest event that sees to it.
 	turnedAt, sleepsUntil, alarmAt wire.Time
@@ -266,7 +266,7 @@ func (s *hosted) plan(d wire.Duration) {
 	s.c.w.after(d, func() {
 		if start == s.starts {
 			s.planned = false
-			s.turn()
+			s.iterate()
 		}
 	})
 }
@@ -305,15 +305,15 @@ func (s *hosted) checkDone(now wire.Time) {
 	}
 }
 
-// turn runs one step of the replica with all messages that have arrived.
-func (s *hosted) turn() {
+// iterate runs one step of the replica with all messages that have arrived.
+func (s *hosted) iterate() {
 	if s.replica == nil || s.host.paused {
 		return
 	}
 	in := s.inbox
 	s.inbox = nil
 	s.turning, s.turnedAt = true, s.c.w.now
-	s.turns++
+	s.iterations++
 	defer func() {
 		s.turning = false
 		if p := recover(); p != nil {

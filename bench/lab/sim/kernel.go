@@ -124,13 +124,13 @@ func (k *kernel) run(s *hosted, d transport.Datagram) model.Verdict {
 			k.machine.Between = rival
 		}
 	}
-	slot, turns, calm := s.offload.slot, s.turns, k.machine.Between == nil && k.machine.Behind == nil
+	slot, iterations, calm := s.offload.slot, s.iterations, k.machine.Between == nil && k.machine.Behind == nil
 	k.packets++
 	k.machine.Salt = k.packets << 8 // as if it were drawn: a rival has another one
 	v, answer := k.machine.Datagram(d.Addr, s.port.addr, bytes.Clone(d.Data))
 	k.machine.Between, k.machine.Behind = nil, nil
-	if wire.KindOf(d.Data) == wire.KindCachedRead && s.turns > turns {
-		k.c.situations[hitAroundTurn]++
+	if wire.KindOf(d.Data) == wire.KindCachedRead && s.iterations > iterations {
+		k.c.situations[hitAroundIteration]++
 	}
 	if v == model.Answer {
 		k.c.net.send(s.port, d.Addr, answer)
@@ -169,7 +169,7 @@ func (k *kernel) rival(s *hosted, d transport.Datagram) {
 		if k.c.plan.Kernel.Switched && !k.c.calm && k.rand.Intn(20) == 0 {
 			s.wish(replica.NoOffloads)
 		}
-		s.turn()
+		s.iterate()
 		if s.offload.fences > fenced {
 			k.c.situations[kernelFencedBetween]++
 		}

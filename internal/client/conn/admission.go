@@ -14,9 +14,9 @@ const (
 	// startCalls is the number of waiting calls of a lane that are sent together. The shard works
 	// on them while the client prepares the next ones.
 	startCalls = 256
-	// turnCost is the cost of large calls after which a turn starts no further one. To copy and
-	// encrypt them takes about a millisecond, during which answers and small calls wait.
-	turnCost = 1024
+	// iterationCost is the cost of large calls after which a turn starts no further one. To copy
+	// and encrypt them takes about a millisecond, during which answers and small calls wait.
+	iterationCost = 1024
 	// maxWaiting bounds the calls that wait in a lane.
 	maxWaiting = 1 << 16
 )
@@ -40,7 +40,7 @@ type admission struct {
 	// inWindows has the running calls that are not overdue. reviewAt is when to look at them.
 	inWindows callList
 	reviewAt  wire.Time
-	spent     int // of turnCost
+	spent     int // of iterationCost
 }
 
 type laneID struct {
@@ -130,7 +130,7 @@ func (k *Call) claimAt(g wire.ShardID) *claim { return &k.claims[slices.Index(k.
 
 // isOpen reports whether the first call of a lane may go.
 func (a *admission) isOpen(now wire.Time, l *lane) bool {
-	if l.size >= large && a.spent >= turnCost {
+	if l.size >= large && a.spent >= iterationCost {
 		return false
 	}
 	if l.purpose == beginsUpdate && a.waiting > 0 {
@@ -218,12 +218,13 @@ func (a *admission) startWaiting(now wire.Time, start func(wire.Time, *Call)) (m
 	return moved
 }
 
-// endTurn reports whether large calls may wait only for the next turn. Another lane is first then.
-func (a *admission) endTurn() (more bool) {
+// endIteration reports whether large calls may wait only for the next turn. Another lane is first
+// then.
+func (a *admission) endIteration() (more bool) {
 	if a.spent == 0 {
 		return false
 	}
-	more = a.spent >= turnCost && a.waiting > 0
+	more = a.spent >= iterationCost && a.waiting > 0
 	if more {
 		first := a.crowded[0]
 		a.crowded = append(slices.Delete(a.crowded, 0, 1), first)

@@ -23,10 +23,10 @@ var admissionScenarios = map[string]func() string{
 	"turn-without-end": func() string {
 		a := newTestAdmission()
 		for g := range wire.ShardID(4) {
-			a.add(0, &Call{demand: demand{traits{size: huge}, []wire.ShardID{g}, turnCost}})
+			a.add(0, &Call{demand: demand{traits{size: huge}, []wire.ShardID{g}, iterationCost}})
 		}
 		for want := 3; want >= 0; want-- {
-			if more := a.endTurn(); a.waiting != want || more != (want > 0) {
+			if more := a.endIteration(); a.waiting != want || more != (want > 0) {
 				return fmt.Sprintf("%d calls wait after a turn, want %d; another is due: %v", a.waiting, want, more)
 			}
 			a.startWaiting(0, func(wire.Time, *Call) {})
@@ -46,8 +46,8 @@ var admissionScenarios = map[string]func() string{
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.flush(0)
-		if c.admission.waiting != startCalls || !c.turnDue {
-			return fmt.Sprintf("%d calls wait after a turn, want %d; another is due: %v", c.admission.waiting, startCalls, c.turnDue)
+		if c.admission.waiting != startCalls || !c.iterationDue {
+			return fmt.Sprintf("%d calls wait after a turn, want %d; another is due: %v", c.admission.waiting, startCalls, c.iterationDue)
 		}
 		return ""
 	},
@@ -103,7 +103,7 @@ func TestEveryCallIsAdmitted(t *testing.T) {
 			return ends
 		})
 		a.startWaiting(now, start)
-		a.endTurn()
+		a.endIteration()
 	}
 	for id, l := range a.lanes {
 		if l.used != 0 || l.overdue != 0 || l.waiting.len != 0 {

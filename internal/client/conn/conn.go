@@ -82,13 +82,13 @@ type Conn struct {
 	follower  follower
 	probe     probe
 
-	idle        time.Duration // times.IdleSleep, except in tests
-	dueAt       wire.Time     // the next deadline, at the end of the last turn
-	sleepsUntil wire.Time     // if nothing arrives
-	turnDue     bool          // there is work for another turn at once
-	pace        pace
-	shutdown    shutdown
-	over        bool // there is no further turn
+	idle         time.Duration // times.IdleSleep, except in tests
+	dueAt        wire.Time     // the next deadline, at the end of the last turn
+	sleepsUntil  wire.Time     // if nothing arrives
+	iterationDue bool          // there is work for another turn at once
+	pace         pace
+	shutdown     shutdown
+	over         bool // there is no further turn
 }
 
 // Start starts the loop of a connection to a cluster that was discovered.

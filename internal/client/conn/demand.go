@@ -47,7 +47,7 @@ const (
 	scans                // its answer is large
 	beginsUpdate         // it may wait for a reservation
 	continues            // its transaction has a turn, or reads that become outdated
-	awaitsTurn
+	awaitsIteration
 	awaitsChanges
 	keepsAlive // see [link.KeepAlive]
 )
@@ -98,7 +98,7 @@ func (k *Call) findPurpose(ctx context.Context) purpose {
 	case link.KeepsAlive(ctx):
 		return keepsAlive
 	case k.kind == Turn && !k.InTurn:
-		return awaitsTurn
+		return awaitsIteration
 	case k.Turn != nil, k.How.Alone, len(k.Work.Reads)+len(k.Scanned) > 0:
 		return continues
 	case k.How.ForUpdate:

@@ -61,7 +61,7 @@ func (c *Conn) receiveDirect(ctx context.Context, k *Call) bool {
 		if err != nil {
 			return false
 		}
-		next := c.turn(c.in[:n])
+		next := c.iterate(c.in[:n])
 		if len(k.completed) > 0 {
 			return !next.early
 		}
@@ -74,7 +74,7 @@ func (c *Conn) receiveDirect(ctx context.Context, k *Call) bool {
 
 // dueEarly reports whether something is due before the loop ends its sleep.
 func (c *Conn) dueEarly() bool {
-	return c.dueAt < c.sleepsUntil || c.coord.AwaitsVotes() && c.sleepsUntil > c.pace.votesDue() || c.turnDue
+	return c.dueAt < c.sleepsUntil || c.coord.AwaitsVotes() && c.sleepsUntil > c.pace.votesDue() || c.iterationDue
 }
 
 // park leaves the receiving to the callers, if there is only one call at a time. It returns true

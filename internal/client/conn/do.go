@@ -74,7 +74,7 @@ func (c *Conn) withdraw(k *Call) stage {
 		now := c.Now()
 		c.cancel(now, k)
 		c.complete(now, c.coord.Completions())
-		c.turnDue = true
+		c.iterationDue = true
 	}
 	switch k.stage {
 	case queued:

@@ -28,7 +28,7 @@ func (c *Conn) run() {
 		if err != nil { // the socket is closed or broken
 			break
 		}
-		next := c.turn(c.in[:n])
+		next := c.iterate(c.in[:n])
 		if next.over {
 			break
 		}
@@ -48,15 +48,15 @@ func (c *Conn) wake() {
 	}
 }
 
-// nextTurn says when the next turn is due, if nothing arrives.
-type nextTurn struct {
+// nextIteration says when the next turn is due, if nothing arrives.
+type nextIteration struct {
 	sleep time.Duration
 	early bool // it is due before the parked loop looks
 	over  bool // there is none
 }
 
-// turn makes one turn. Each of its parts runs only if an event or a deadline asks for it.
-func (c *Conn) turn(in []transport.Datagram) nextTurn {
+// iterate makes one turn. Each of its parts runs only if an event or a deadline asks for it.
+func (c *Conn) iterate(in []transport.Datagram) nextIteration {
 	c.turning.Lock()
 	defer c.turning.Unlock()
 	now := c.Now()
@@ -71,7 +71,7 @@ func (c *Conn) turn(in []transport.Datagram) nextTurn {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.turnDue = false
+	c.iterationDue = false
 	if c.queue.len() > 0 {
 		now = c.awaitCallers(now)
 		c.takeQueue(now)
@@ -91,14 +91,14 @@ func (c *Conn) turn(in []transport.Datagram) nextTurn {
 		c.flush(now)
 	}
 	if c.end.Load() != nil || c.closing.Load() && c.shutdown.step(now, c) {
-		return nextTurn{over: true}
+		return nextIteration{over: true}
 	}
 	c.dueAt = c.nextDeadline()
 	sleep := c.sleepTime(now, c.dueAt, len(in) > 0)
 	if !c.parked.Load() {
 		c.sleepsUntil = now.Add(wire.Duration(sleep))
 	}
-	return nextTurn{sleep: sleep, early: c.dueEarly()}
+	return nextIteration{sleep: sleep, early: c.dueEarly()}
 }
 
 // awaitCallers lets further calls join the queued ones, and returns the time afterwards. While
@@ -131,7 +131,7 @@ func (c *Conn) nextDeadline() wire.Time {
 
 // sleepTime returns for how long nothing is due.
 func (c *Conn) sleepTime(now, due wire.Time, received bool) time.Duration {
-	if c.queue.len() > 0 || c.turnDue {
+	if c.queue.len() > 0 || c.iterationDue {
 		return 0
 	}
 	longest := c.idle
@@ -179,14 +179,14 @@ func (c *Conn) flush(now wire.Time) {
 		// Further ones start in the next turn. At a shard that is down they can end as fast as they
 		// start, and new calls and answers must not wait for all of them.
 		if c.admission.startWaiting(now, c.start) {
-			c.turnDue = true
+			c.iterationDue = true
 		}
 		// Even if no call moves, the coordinator may have requests that make room.
 		c.coord.Tick(now)
 		completed += c.carryOut(now)
 	}
-	if c.admission.endTurn() {
-		c.turnDue = true
+	if c.admission.endIteration() {
+		c.iterationDue = true
 	}
 	if completed > 0 {
 		c.unlocked(func() { c.batcher.answered(c.env, completed) })

@@ -172,7 +172,7 @@ func (c *Conn) refuse(now wire.Time, k *Call) {
 	case c.coord.StuckAt(now, done.Shard) >= times.DownAfter:
 		done.Result = coordinator.ResultCancelled
 		done.Cause.Silent = true
-	case k.purpose == awaitsTurn: // behind others that wait at the leader
+	case k.purpose == awaitsIteration: // behind others that wait at the leader
 		done.Result = coordinator.ResultCancelled
 		done.Cause.Reason = txn.ReasonQueued
 	case !hasRoom:
@@ -208,7 +208,7 @@ func (c *Conn) retry(now wire.Time, k *Call, done *coordinator.Completion) {
 	k.retried, k.only = true, false
 	k.findShards(k.Layout) // slots may have moved before it was started
 	c.begin(now, k)
-	c.turnDue = true
+	c.iterationDue = true
 }
 
 // deliver gives a call its result.

@@ -42,7 +42,7 @@ func (c *Conn) EndTurn(rank uint64) {
 		c.carryOut(c.Now())
 		return
 	}
-	c.turnDue = true
+	c.iterationDue = true
 	c.wake()
 }
 

@@ -37,7 +37,7 @@ type bounds struct {
 // boundsOf returns the settings for a lane.
 func boundsOf(t traits) bounds {
 	switch {
-	case t.purpose == awaitsTurn: // an eighth of what a leader keeps
+	case t.purpose == awaitsIteration: // an eighth of what a leader keeps
 		return bounds{512, 512, 512, never, never}
 	case t.purpose == awaitsChanges: // what the smallest leader keeps
 		return bounds{4096, 4096, 4096, never, never}

@@ -21,8 +21,8 @@ import (
 
 const (
 	clusterID = 7
-	// turn is the time between two iterations of a replica.
-	turn           = 2 * wire.Millisecond
+	// iteration is the time between two iterations of a replica.
+	iteration      = 2 * wire.Millisecond
 	retention      = 20 * wire.Second
 	sessionTimeout = 24 * wire.Second
 )
@@ -143,7 +143,7 @@ func (c *cluster) instant() replica.Instant {
 }
 
 func (c *cluster) run(d wire.Duration) {
-	for end := c.now.Add(d); c.now < end; c.now = c.now.Add(turn) {
+	for end := c.now.Add(d); c.now < end; c.now = c.now.Add(iteration) {
 		for _, m := range c.members {
 			in := m.inbox
 			m.inbox = nil
@@ -157,7 +157,7 @@ func (c *cluster) run(d wire.Duration) {
 }
 
 func (c *cluster) await(what string, holds func() bool) {
-	for end := c.now.Add(120 * wire.Second); !holds(); c.run(turn) {
+	for end := c.now.Add(120 * wire.Second); !holds(); c.run(iteration) {
 		if c.now > end {
 			c.t.Fatalf("waited in vain until %s: %+v, %+v", what, c.state().Stats(), c.leader().engine.Slots())
 		}

@@ -84,7 +84,7 @@ func compare(t *testing.T, s shape, phases []phase) {
 	judge("writes")
 	for _, p := range phases {
 		for _, l := range []*loaded{one, ten} {
-			l.run(20 * turn)
+			l.run(20 * iteration)
 			l.cost = cost{}
 			p.run(l)
 		}
@@ -166,7 +166,7 @@ func (l *loaded) writeCheckpoint() {
 	l.cost.count(func() { snapshot = l.leader().engine.Snapshot() })
 	l.writeKeys('p', l.plain, txn.Write{Value: make([]byte, l.valueBytes)})
 	var cursor []byte
-	for last := false; !last; l.run(turn) {
+	for last := false; !last; l.run(iteration) {
 		l.cost.count(func() {
 			var data []byte
 			var err error

@@ -171,13 +171,13 @@ func partsLearnOfAShardThatIsGone() {
 		expect(p.calls.Get(token).state == lone, "the part does not wait")
 		if !lost {
 			p.Cancel(c.now, token)
-			p.turn()
+			p.iterate()
 			expect(p.done[token].Cause.Silent && p.done[token].Shard == 1, "the result is %+v", p.done[token])
 			continue
 		}
 		refusal := txn.Refusal{Kind: wire.KindAbort, ID: p.calls.Get(token).failed[0], Reason: txn.ReasonDataLoss}
 		p.Step(c.now, coordinator.Target{Shard: 1}, wire.KindRefusal, txn.RefusalBody.Append(nil, &refusal))
-		p.turn()
+		p.iterate()
 		expect(p.calls.Get(token) == nil || p.calls.Get(token).state != lone, "the part waits for a shard that has lost its data")
 	}
 }
@@ -217,7 +217,7 @@ func refusalsGoToTheirCallers() {
 func unknownOutcomesAreNotSentAgain() {
 	c, p := start()
 	tokens := []uint64{p.put("v", c.key(0, "a")), p.put("v", c.key(0, "b"))}
-	p.turn()
+	p.iterate()
 	var s txn.Submit
 	expect(txn.SubmitBody.Decode(p.flying[0].Body, &s) == nil, "this is not a Submit")
 	p.flying = nil
@@ -233,9 +233,9 @@ func callersLeaveAlone() {
 	work := writing("mine", c.pair("a")...)
 	unsent, leaves, stays := p.put("v", c.pair("unsent")...), p.commit(work), p.put("v", c.pair("b")...)
 	p.Cancel(c.now, unsent)
-	p.turn()
+	p.iterate()
 	p.Cancel(c.now, leaves)
-	p.turn()
+	p.iterate()
 	p.expect(coordinator.ResultCancelled, unsent)
 	p.expect(coordinator.ResultUnknown, leaves)
 	clear(work.Writes[0].Value)
@@ -253,7 +253,7 @@ func callersThatLeftAreNotSentAgain() {
 	p.settle()
 	p.commit(stale)
 	before, after, stays := p.put("v", c.key(0, "a")), p.put("v", c.key(0, "b")), p.put("v", c.key(0, "c"))
-	p.turn()
+	p.iterate()
 	p.Cancel(c.now, before)
 	p.arrive(0)
 	p.Cancel(c.now, after)
@@ -305,7 +305,7 @@ func requestsFitIntoDatagrams() {
 		for _, w := range works {
 			p.commit(w)
 		}
-		p.turn()
+		p.iterate()
 		expect(len(p.sent) <= 3*len(works)/3+3, "%d requests for values of %d bytes", len(p.sent), size)
 		for _, m := range p.sent {
 			const entryOverhead = 32
@@ -321,7 +321,7 @@ func callsWaitForRoom() {
 	for range 5 {
 		tokens = append(tokens, p.put("v", c.key(0, "same")))
 	}
-	p.turn()
+	p.iterate()
 	p.Cancel(c.now, tokens[4])
 	p.settle()
 	p.expect(coordinator.ResultCommitted, tokens[:4]...)

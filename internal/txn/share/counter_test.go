@@ -60,7 +60,7 @@ func clashingAdditionsStayApart() {
 func cancelledAdditionIsNotSent() {
 	c, p := start()
 	a := p.order(0, "a")
-	p.turn()
+	p.iterate()
 	p.Cancel(c.now, a)
 	p.settle()
 	p.expect(coordinator.ResultCancelled, a)
@@ -90,7 +90,7 @@ func lateAnswersDelayRepeats() {
 	c, p := start()
 	for i := range wire.Duration(4) {
 		p.read(false, c.key(0, "k"))
-		p.turn()
+		p.iterate()
 		c.wait((300 + 50*i) * trip)
 		p.settle()
 	}

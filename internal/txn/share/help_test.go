@@ -124,7 +124,7 @@ func (c *cluster) wait(d wire.Duration) {
 		c.work(wire.ShardID(g))
 	}
 	for _, p := range c.clients {
-		p.turn()
+		p.iterate()
 	}
 }
 
@@ -175,8 +175,8 @@ func (p *client) caller() wire.Caller {
 
 func (p *client) forget() { p.sent = nil }
 
-// turn is what an owner does after messages and calls.
-func (p *client) turn() {
+// iterate is what an owner does after messages and calls.
+func (p *client) iterate() {
 	for {
 		p.Tick(p.cluster.now)
 		p.ready()
@@ -211,7 +211,7 @@ func (p *client) arrive(i int) {
 
 // deliver makes turns, and lets the selected requests arrive, until there are no more.
 func (p *client) deliver(selected func(coordinator.Outgoing) bool) {
-	for p.turn(); slices.ContainsFunc(p.flying, selected); p.turn() {
+	for p.iterate(); slices.ContainsFunc(p.flying, selected); p.iterate() {
 		p.arrive(slices.IndexFunc(p.flying, selected))
 	}
 }

@@ -11,7 +11,7 @@ func (p *client) reading(n int) {
 	for i := range n {
 		p.read(true, p.cluster.key(2, i))
 	}
-	p.turn()
+	p.iterate()
 	p.forget()
 }
 
@@ -20,11 +20,11 @@ func callsLeaveInTheirTurn() {
 	_, p := start()
 	p.reading(20)
 	p.read(true, p.cluster.key(0, "now"))
-	p.turn()
+	p.iterate()
 	p.expectSent(1, wire.KindRead)
 	p.deliver(to(0))
 	p.put("v", p.cluster.key(0, "now"))
-	p.turn()
+	p.iterate()
 	p.expectSent(1, wire.KindSubmit)
 }
 
@@ -87,7 +87,7 @@ func contentionIsForgotten() {
 		for i := range 10 {
 			p.put("v", c.key(0, i))
 		}
-		p.turn()
+		p.iterate()
 	}
 	expect(len(p.flying) == 1, "10 puts still take %d requests", len(p.flying))
 }

@@ -80,7 +80,7 @@ func aCommitIsNeverDenied() {
 	c, p := startLimited()
 	key := c.key(0, "bill")
 	token := p.put("v", key)
-	p.turn()
+	p.iterate()
 	c.shards[0].RequestFrom(c.now, p.caller(), wire.KindSubmit, p.flying[0].Body)
 	commands := slices.Clone(c.shards[0].Ready().Propose)
 	s := c.shards[0]
@@ -93,7 +93,7 @@ func aCommitIsNeverDenied() {
 	expect(txn.SubmitBody.Decode(p.flying[0].Body, &m) == nil, "this is not a Submit")
 	refusal := txn.Refusal{Kind: wire.KindSubmit, ID: m.ID, Reason: txn.ReasonDenied}
 	p.Step(c.now, coordinator.Target{}, wire.KindRefusal, txn.RefusalBody.Append(nil, &refusal))
-	p.turn()
+	p.iterate()
 	p.expect(0, token)
 	p.settle()
 	p.expect(coordinator.ResultCommitted, token)
@@ -106,7 +106,7 @@ func preparedTransactionsEndWhole() {
 			c, p := startLimited()
 			keys := c.pair("bill")
 			token := p.put("v", keys...)
-			p.turn()
+			p.iterate()
 			for range votes {
 				p.arrive(0)
 			}

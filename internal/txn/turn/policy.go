@@ -13,8 +13,8 @@ const (
 	lengthFactor = 2
 )
 
-// Run describes a run of a transaction that has met a conflict.
-type Run struct {
+// Attempt describes a run of a transaction that has met a conflict.
+type Attempt struct {
 	Wrote bool
 	// Small: it has at most [txn.MaxQueuedKeys] keys. If it has scanned, it has read one page of
 	// each shard, and written nothing.
@@ -51,7 +51,7 @@ type Policy struct {
 }
 
 // Lost returns the step after a run has failed.
-func (p *Policy) Lost(run Run) Step {
+func (p *Policy) Lost(run Attempt) Step {
 	p.lost++
 	p.wrote, p.longest = p.wrote || run.Wrote, max(p.longest, run.Took)
 	switch {

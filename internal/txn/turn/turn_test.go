@@ -59,7 +59,7 @@ func TestManyKeysBecomeRangesWithinTheirPrefixes(t *testing.T) {
 }
 
 func TestSteps(t *testing.T) {
-	for run, steps := range map[Run][]Step{
+	for run, steps := range map[Attempt][]Step{
 		{Small: true}:                      {Retry, Hold, HoldPrefix, HoldAll, HoldAll},
 		{}:                                 {Hold, HoldPrefix},
 		{Small: true, Wrote: true}:         {Retry, Take, Insist, Insist},

@@ -24,9 +24,9 @@ const (
 	// memoryPerWatch of it, up to mostWaiting. A pass over those takes a third of a second.
 	MaxWaiting, mostWaiting = 4096, 16384
 	memoryPerWatch          = 64 << 10
-	// The leader looks at PerTurn waiting requests at a time, and then does other work for
+	// The leader looks at PerIteration waiting requests at a time, and then does other work for
 	// times.WatchPause each.
-	PerTurn = 64
+	PerIteration = 64
 )
 
 // Watch is a request for changes.
@@ -48,10 +48,10 @@ func (w *Watch) id() watchID { return watchID{w.From, w.Watch} }
 
 // Set has the requests that wait. Invariant: list and byID have the same ones.
 type Set struct {
-	shard *duty.Shard
-	turn  []*Watch // the result of Due
-	list  []*Watch
-	byID  map[watchID]*Watch
+	shard     *duty.Shard
+	iteration []*Watch // the result of Due
+	list      []*Watch
+	byID      map[watchID]*Watch
 	// The leader looks at all requests in passes. lookedAt is the applied op when the last pass
 	// began, and left is how many at the front of list it has not reached. There is no look before
 	// LookAfter. At due a pass begins even if nothing was applied.
@@ -172,11 +172,11 @@ func (s *Set) Due(now wire.Time) []*Watch {
 		s.durable = s.shard.NotDurable.DurableThrough()
 	}
 	s.left = min(s.left, len(s.list))
-	n := min(s.left, PerTurn)
+	n := min(s.left, PerIteration)
 	s.left, s.LookAfter = s.left-n, now.Add(wire.Duration(n-1)*times.WatchPause)
-	s.turn = append(s.turn[:0], s.list[:n]...)
+	s.iteration = append(s.iteration[:0], s.list[:n]...)
 	s.list = slices.Delete(s.list, 0, n)
-	return s.turn
+	return s.iteration
 }
 
 // Tried takes back a request from [Set.Due]. It waits again unless it was answered.

@@ -110,14 +110,14 @@ func TestWaitingWatchesAreBounded(t *testing.T) {
 
 func TestManyWatchesAreAnsweredInSeveralTurns(t *testing.T) {
 	o := newOne(t)
-	for id := range uint64(3 * watches.PerTurn) {
+	for id := range uint64(3 * watches.PerIteration) {
 		o.askChanges(txn.WatchRequest{Watch: id})
 	}
 	o.put("k")
 	for range 3 {
 		n := len(o.watchReplies())
 		due, _ := o.watches.Deadline(o.now)
-		if n != watches.PerTurn || due > o.now.Add(10*wire.Millisecond) {
+		if n != watches.PerIteration || due > o.now.Add(10*wire.Millisecond) {
 			t.Fatalf("%d replies, and the next ones at %d", n, due)
 		}
 		o.Tick(due)
