@@ -42,27 +42,27 @@ processors_or    = $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > $(1) ? 
 PACKAGES_AT_ONCE = $(call processors_or,8)
 TESTS_AT_ONCE    = $(call processors_or,4)
 # Those that take longest start first, so that they wait while the others are linked and compute.
-SLOWEST = ./cmd/anode ./shard/server ./client ./client/redis ./paxos/transport ./shard/journal \
-  $(addprefix ./cmd/anode/internal/,backup dump demo membership) ./client/lock ./bench/lab/sim \
-  ./shard/multipaxos ./paxos
+SLOWEST = ./cmd/anode ./shard/server ./client ./redis ./internal/transport ./shard/journal \
+  $(addprefix ./cmd/anode/internal/,backup dump demo membership) ./client/lock ./bench/sim \
+  ./shard/engine ./paxos
 
 # A test is slow if its name says so. Its package decides which one target runs it.
 SLOW := '^TestSlow'
 # `make race` runs the slow tests of these packages, which have nodes or need root.
-NODES := shard/server client/redis bench/history internal/base/opendir
+NODES := shard/server redis bench/history internal/opendir
 # `make commands` runs these. Their deadlines are real, and the race detector would see little: the
 # commands of anode run in processes of their own, and the Redis commands on large values are sequential.
 # A journal takes a disk for broken if a read needs ten seconds.
-COMMANDS := cmd/anode client/redis/internal/command shard/journal
+COMMANDS := cmd/anode redis/internal/command shard/journal
 # `make bpf-test` runs those of bpf, and all tests of these packages. `make slow` runs the others.
-LABORATORY := bench/lab/offload bench/lab/netns bench/lab/torture cmd/anode-lab
+LABORATORY := bench/offloadtest bench/netns bench/torture cmd/anode-lab
 # These need root for nearly everything.
-ROOT_PACKAGES := bench/lab/offload|bench/lab/netns
+ROOT_PACKAGES := bench/offloadtest|bench/netns
 
 # The protocol cores, the simulator and the rules of the repository. They only compute, and start no
 # nodes. The longest come first.
-QUICK := ./bench/lab/sim ./shard/multipaxos ./paxos ./paxos/ir ./paxos/wire ./txn/... ./internal/txn/... \
-  ./internal/paxos/... ./internal/shard/gossip ./internal/access/rights ./bpf/model ./internal/test/layers
+QUICK := ./bench/sim ./shard/engine ./shard/gossip ./paxos/... ./txn/... ./bpf/model \
+  $(addprefix ./internal/,wire/... feature rtt transport/pathmtu auth/perm testutil/rules)
 
 .PHONY: quick
 quick: ## test the protocol cores, the simulator and the rules of the repository; under a minute once they are built
@@ -94,25 +94,24 @@ commands: ## run the slow tests of the commands of anode and of Redis, and of th
 
 .PHONY: compat
 compat: $(APIDIFF_DIR)/apidiff ## check that programs and data of earlier releases work; needs root, ip and the history
-	APIDIFF=$< $(GO) test -count=1 -vet=off -tags compat -parallel $(TESTS_AT_ONCE) -timeout 30m ./internal/test/compat
+	APIDIFF=$< $(GO) test -count=1 -vet=off -tags compat -parallel $(TESTS_AT_ONCE) -timeout 30m ./bench/upgrade
 
 .PHONY: stored
 stored: ## write the stored data of the commit RELEASE as test files; needs GNU tar, user namespaces and the history
 	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(RELEASE) | tar -xC "$$source"; \
 	$(GO) build -C "$$source" ./cmd/anode; \
 	unshare --map-root-user --mount sh -c 'mount -t tmpfs tmpfs /dev/shm && exec "$$@"' sh \
-	  $(GO) test -count=1 -tags record -run TestRecord ./internal/test/stored -release $(RELEASE) -anode "$$source/anode"
+	  $(GO) test -count=1 -tags record -run TestRecord ./bench/upgrade/stored -release $(RELEASE) -anode "$$source/anode"
 
 $(APIDIFF_DIR)/apidiff:
 	GOBIN=$(APIDIFF_DIR) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 
 # Each test of these packages runs in one goroutine, so the race detector only makes it ten times
 # slower. It still sees their code in the tests of nodes and clients.
-SEQUENTIAL := paxos|txn/twopc/.*|shard/multipaxos|bpf/model|bench/check|bench/lab/sim
-SEQUENTIAL := $(SEQUENTIAL)|paxos/ir|txn|txn/(history|occ|route|tapir|twopc)|txn/topology|shard/status
-SEQUENTIAL := $(SEQUENTIAL)|internal/(txn/.*|paxos/(fitness|pathmtu|rtt)|access/rights|shard/gossip|test/layers)
+SEQUENTIAL := paxos|paxos/.*|txn|txn/.*|shard/(engine|gossip|status)|bpf/model|bench/check|bench/sim
+SEQUENTIAL := $(SEQUENTIAL)|internal/(rtt|transport/pathmtu|auth/perm|testutil/rules)
 # The same holds for most tests of these, which take minutes. Servers and benchmarks run their code.
-SEQUENTIAL := $(SEQUENTIAL)|client/redis/internal/(command|script)|bench/workload
+SEQUENTIAL := $(SEQUENTIAL)|redis/internal/(command|script)|bench/workload
 # These tests of client only count round trips in virtual time, which takes minutes with the detector.
 COUNTING   := '^Test(RoundTrips.+|CallsTakeTheBetterWay|NoWaiterDependsOnATimeout)'
 # Without huge pages, the detector spends half of a test with large values on page faults.
@@ -121,7 +120,7 @@ RACE        = CGO_ENABLED=1 GORACE="no_huge_pages_for_shadow=0 $(GORACE)" $(GO) 
 .PHONY: race
 race: ## test the packages with goroutines under the race detector, and the slow tests of nodes; needs root and a C compiler
 	ANODE_BPF_REQUIRED=1 $(RACE) $(addprefix ./,$(NODES))
-	$(RACE) -skip $(SLOW)'|'$(COUNTING) $$($(GO) list ./... | grep -vE '/anode/($(subst $() ,|,$(SEQUENTIAL) $(NODES) cmd/anode bench/lab/offload))$$')
+	$(RACE) -skip $(SLOW)'|'$(COUNTING) $$($(GO) list ./... | grep -vE '/anode/($(subst $() ,|,$(SEQUENTIAL) $(NODES) cmd/anode bench/offloadtest))$$')
 
 .PHONY: mutants
 mutants: ## put known bugs back, one at a time, and check that a test catches each; those in C need root
@@ -135,8 +134,8 @@ bpf-fresh: ## check that the committed kernel programs match their sources (need
 bpf-test: ## test what needs root: kernel programs, offloads, the systemd unit, the laboratory; a skipped test fails
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off ./bpf/...
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -run "TestServiceOfTheShippedUnit|TestRootIsGivenUp|TestADemoTakesNoCommandsOfAHost" ./cmd/anode
-	ANODE_BPF_REQUIRED=1 $(RACE) -skip $(SLOW) ./bench/lab/offload
-	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -run $(SLOW) ./bench/lab/offload
+	ANODE_BPF_REQUIRED=1 $(RACE) -skip $(SLOW) ./bench/offloadtest
+	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -run $(SLOW) ./bench/offloadtest
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -p 1 $(addprefix ./,$(filter-out %/offload,$(LABORATORY)))
 
 .PHONY: bpf-fuzz

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // MaxBody is the largest body that one record holds, and the largest proposal.

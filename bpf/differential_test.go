@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/bpf/model"
-	sealing "github.com/anodekv/anode/internal/paxos/seal"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	sealing "github.com/anodekv/anode/internal/wire/seal"
 )
 
 const (

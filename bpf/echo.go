@@ -9,8 +9,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/hostnet"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/hostnet"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 const (

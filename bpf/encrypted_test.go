@@ -8,8 +8,8 @@ import (
 
 	"github.com/anodekv/anode/bpf/hostile"
 	"github.com/anodekv/anode/bpf/model"
-	sealing "github.com/anodekv/anode/internal/paxos/seal"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	sealing "github.com/anodekv/anode/internal/wire/seal"
 )
 
 const (

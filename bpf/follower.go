@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/bpf/model"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Frames that only user space handles, such as encrypted requests, do not count as damaged.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/anodekv/anode/bpf/hostile"
 	"github.com/anodekv/anode/bpf/model"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // The parts of a packet that are corrected before it is run. A fuzzer cannot find a valid MAC or

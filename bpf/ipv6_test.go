@@ -15,7 +15,7 @@ import (
 
 	"github.com/anodekv/anode/bpf/hostile"
 	"github.com/anodekv/anode/bpf/model"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // family translates the addresses and packets of a test, which are written for IPv4.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/bpf/model"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Each of these tests fails if the programs have one of the known bugs of published systems.

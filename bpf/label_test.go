@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/bpf/model"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // labelled returns c as a node without keys has it. Bootstrap 0 is an earlier version.

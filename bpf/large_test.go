@@ -11,11 +11,11 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/bpf/model"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Large entries are stored whole, for this process and the next, and only while there are overflow
-// records for them. Test runs take packets of up to a page; bench/lab/offload sends larger ones.
+// records for them. Test runs take packets of up to a page; bench/offloadtest sends larger ones.
 func TestLargeEntries(t *testing.T) {
 	dir := filepath.Join(bpfDir(t), "slot")
 	k := loadKernelFor(t, Options{LogSlots: 64}) // with overflow records for 4 ops

@@ -5,7 +5,7 @@ package bpf
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // WakeMode selects the acknowledgements that wake user space. The programs update the cells and the

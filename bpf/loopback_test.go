@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // A shard on a loopback of its own, with tcx at ingress and egress:

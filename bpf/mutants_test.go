@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 // objectVariable names the object that the tests use in place of the committed one.

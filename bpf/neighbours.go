@@ -7,8 +7,8 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/anodekv/anode/internal/base/hostnet"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/hostnet"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // neighbourKnown marks a known hardware address, see src/maps.h.

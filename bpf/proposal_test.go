@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bpf/model"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // recorder opens a slot of replica 1 of three that also records proposals.

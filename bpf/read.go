@@ -11,7 +11,7 @@ import (
 
 	"github.com/cilium/ebpf"
 
-	"github.com/anodekv/anode/internal/paxos/readcache"
+	"github.com/anodekv/anode/internal/wire/readcache"
 )
 
 // Sizes of the table from which leaders answer reads.

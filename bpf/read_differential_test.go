@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/anodekv/anode/bpf/model"
-	"github.com/anodekv/anode/internal/paxos/readcache"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/readcache"
 )
 
 // readTwins has a leader in the programs and in the model.

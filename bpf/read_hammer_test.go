@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/readcache"
+	"github.com/anodekv/anode/internal/wire/readcache"
 )
 
 // versioned returns the sealed answer for a version of a key. Each word names both.

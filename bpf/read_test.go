@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/bpf/model"
-	"github.com/anodekv/anode/internal/paxos/readcache"
-	sealing "github.com/anodekv/anode/internal/paxos/seal"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/readcache"
+	sealing "github.com/anodekv/anode/internal/wire/seal"
 )
 
 const (

@@ -5,7 +5,7 @@ package bpf
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // stateWord is a 64-bit word that user space and the programs change concurrently: fenced,

@@ -14,7 +14,7 @@ import (
 
 	"github.com/anodekv/anode/bpf/hostile"
 	"github.com/anodekv/anode/bpf/model"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // unavailable skips a test that this machine cannot run, or fails it if ANODE_BPF_REQUIRED is 1.

@@ -6,8 +6,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/anodekv/anode/internal/access/keyfile"
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/auth/keyfile"
+	"github.com/anodekv/anode/internal/parse"
 )
 
 // ConfigFromEnv returns the configuration that the environment describes, as the command anode
@@ -21,17 +21,17 @@ import (
 // Configuration files are only for the command. So that a program does not use another cluster than
 // the command, ConfigFromEnv fails if ANODE_CONFIG is set and ANODE_SERVERS is not.
 func ConfigFromEnv() (Config, error) {
-	cfg := Config{Servers: input.List(os.Getenv(keyfile.ServersVariable))}
+	cfg := Config{Servers: parse.List(os.Getenv(keyfile.ServersVariable))}
 	if len(cfg.Servers) == 0 {
 		if file := os.Getenv("ANODE_CONFIG"); file != "" {
 			return Config{}, errors.New("ANODE_CONFIG is set, but programs do not read " + file + ": set ANODE_SERVERS, and ANODE_KEY_FILE if the cluster has keys")
 		}
 		cfg.Servers = []string{keyfile.DefaultServer}
 	}
-	cfg.Transport = Transport(strings.ToLower(input.Word(os.Getenv(keyfile.TransportVariable))))
+	cfg.Transport = Transport(strings.ToLower(parse.Word(os.Getenv(keyfile.TransportVariable))))
 	err := errors.Join(keyfile.CheckServers(cfg.Servers), keyfile.CheckTransport(string(cfg.Transport)))
-	if path := os.Getenv(keyfile.KeyFileVariable); input.Word(path) != "" {
-		name, bad := input.Path(path)
+	if path := os.Getenv(keyfile.KeyFileVariable); parse.Word(path) != "" {
+		name, bad := parse.Path(path)
 		if bad == nil {
 			cfg.Key, cfg.AlsoKey, bad = ReadKeyFile(name)
 		} else {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/internal/transport"
 )
 
 // udpOnly is a network that drops large datagrams, like one where a firewall blocks TCP.

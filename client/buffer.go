@@ -6,12 +6,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/internal/txn/short"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/client/internal/conn"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/txn/coordinator"
+	"github.com/anodekv/anode/txn/fastpath"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 const (
@@ -35,7 +35,7 @@ type buffer struct {
 	// valid means that there was a single read, whose values show one moment within the call. So
 	// there is nothing to validate. Only this file uses it.
 	valid bool
-	doubt short.Doubt // of the reads of keys
+	doubt fastpath.Doubt // of the reads of keys
 }
 
 // entry is what the transaction knows about one key.
@@ -45,7 +45,7 @@ type entry struct {
 	found   bool // by the read
 	at      txn.Position
 	layout  *slots.Layout // of the read
-	span    short.Span    // of the read, or zero
+	span    fastpath.Span // of the read, or zero
 	value   []byte        // that was read
 	expires txn.Timestamp // of that value
 	written bool
@@ -136,7 +136,7 @@ func (b *buffer) recordRead(key string, v *txn.Value, l *slots.Layout, when show
 // recordAssumed records a value that no shard has sent.
 func (b *buffer) recordAssumed(key string, value []byte) {
 	e := b.entry(key)
-	e.read, e.found, e.value, e.span = true, value != nil, value, short.Span{}
+	e.read, e.found, e.value, e.span = true, value != nil, value, fastpath.Span{}
 	b.valid = false
 }
 
@@ -165,7 +165,7 @@ func (b *buffer) needsValidation(ctx context.Context, c *conn.Conn, anyTimestamp
 
 // showsOneTimestamp reports whether there are reads, and all were true when the first one began.
 func (b *buffer) showsOneTimestamp() bool {
-	span := short.Always()
+	span := fastpath.Always()
 	for i := range b.entries {
 		if e := &b.entries[i]; e.read {
 			span = span.And(e.span)

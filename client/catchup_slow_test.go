@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/server"
 )

@@ -5,12 +5,12 @@ import (
 	"math"
 	"time"
 
-	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/internal/txn/client/times"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/client/internal/conn"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/txn/coordinator"
+	"github.com/anodekv/anode/txn/coordinator/times"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 // Now returns the time by the clocks of the shards' nodes, to which [Client.SnapshotAt] refers. It

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 // Of several operations that fail, the error names the first in the program's order. A commit ends

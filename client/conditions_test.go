@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // conditionKeys are the keys of random programs, and what they hold. "" means that one is absent.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/txn/turn"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/turn"
 )
 
 // maxPromptAttempts bounds the runs without a pause. If a transaction still loses, turns do not

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/anodekv/anode/internal/txn/client/times"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/coordinator/times"
 )
 
 // A replica answers nobody while it loads its data. Only the status of its node tells it from one

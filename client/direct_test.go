@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // If the client is idle, the caller's goroutine sends the request itself while the loop sleeps. If

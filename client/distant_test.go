@@ -12,15 +12,15 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/multipaxos"
+	"github.com/anodekv/anode/shard/engine"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/leader"
+	"github.com/anodekv/anode/txn/participant"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/leader"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // distant is a cluster of real replicas in the virtual time of package synctest. Each datagram
@@ -111,7 +111,7 @@ func (d *distant) start(addrs [][]wire.Addr, g wire.ShardID, self wire.ReplicaID
 		Rand:   rand.New(rand.NewSource(int64(self))),
 	}, promise, clock())
 	d.must(err)
-	engine := multipaxos.New(core, participant.Config{Shard: g, Map: d.topology.Map},
+	engine := engine.New(core, participant.Config{Shard: g, Map: d.topology.Map},
 		leader.Config{Replicas: func(wire.ShardID) int { return n }, Early: func() bool { return true }, RecoverAfter: wire.Duration(d.transactionTimeout)})
 	var journal replica.Journal = &promptJournal{wake: conn.Wake}
 	if d.disks != nil {

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anodekv/anode/internal/access/login"
-	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/txn/client/times"
+	"github.com/anodekv/anode/client/internal/conn"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/auth/login"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/coordinator"
+	"github.com/anodekv/anode/txn/coordinator/times"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/coordinator"
 )
 
 // Errors of this package wrap one of these. Test for them with [errors.Is].
@@ -143,7 +143,7 @@ func (o Obstacle) Error() string { return o.String() }
 
 // Is makes every error an [ErrDataLoss] whose cause is a shard without its data.
 func (o Obstacle) Is(target error) bool {
-	return target == ErrDataLoss && o.Reason == txn.ReasonDataLoss || target == link.ErrRestoring && o.Reason == txn.ReasonRestoring
+	return target == ErrDataLoss && o.Reason == txn.ReasonDataLoss || target == private.ErrRestoring && o.Reason == txn.ReasonRestoring
 }
 
 // explain adds what the client knows about the cause to the error of a call: that the client has

@@ -1,6 +1,6 @@
 package client
 
-import "github.com/anodekv/anode/internal/client/conn"
+import "github.com/anodekv/anode/client/internal/conn"
 
 // WindowCalls is the size of the window.
 const WindowCalls = conn.WindowCalls

@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/txn/coordinator"
 )
 
 // A page can have one value of any size. So the first call asks for fewPages, and the next ones for
@@ -17,7 +17,7 @@ const fewPages, manyPages = 16, 100
 // a scan takes a copy, and its transaction validates what that has passed.
 type firstPages map[ScanOptions]*cursor
 
-func (t linkedTxn) PrefetchPages(ctx context.Context, rest []link.Scan, limit int) error {
+func (t linkedTxn) PrefetchPages(ctx context.Context, rest []private.Scan, limit int) error {
 	for n := fewPages; len(rest) > 0 && t.fetched < limit; {
 		part, before := rest[:min(n, len(rest))], t.fetched
 		if err := t.prefetchPages(ctx, part); err != nil && !hasKind(err, errMoved) {
@@ -29,7 +29,7 @@ func (t linkedTxn) PrefetchPages(ctx context.Context, rest []link.Scan, limit in
 	return nil
 }
 
-func (t linkedTxn) HasPage(opts link.Scan) (fetched, enough bool) {
+func (t linkedTxn) HasPage(opts private.Scan) (fetched, enough bool) {
 	cur := t.bulk.firstPages[unlimited(opts)]
 	return cur != nil, cur != nil && !slices.ContainsFunc(cur.shards, func(s shardCursor) bool {
 		return s.more && (opts.Limit <= 0 || len(s.pairs) < opts.Limit)
@@ -50,7 +50,7 @@ func (t *Txn) openCursor(opts *ScanOptions) (*cursor, error) {
 }
 
 // prefetchPages gives up if slots move meanwhile.
-func (t *Txn) prefetchPages(ctx context.Context, scans []link.Scan) error {
+func (t *Txn) prefetchPages(ctx context.Context, scans []private.Scan) error {
 	var pages []coordinator.Page
 	var cursors []*cursor
 	layout := t.c.conn.Layout()

@@ -5,14 +5,14 @@ import (
 	"context"
 	"math"
 
-	"github.com/anodekv/anode/internal/base/env"
-	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/txn/gate"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/client/internal/conn"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/env"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/txn/coordinator"
+	"github.com/anodekv/anode/txn/gate"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 func (c linkedClient) LastRestore(ctx context.Context) (number uint64, unfinished bool, err error) {
@@ -80,7 +80,7 @@ func (c linkedClient) setGate(ctx context.Context, call *conn.GateCall) (gate.Ga
 		return gate.Gate{}, err
 	}
 	if call.Restore != 0 && call.After != call.Wanted {
-		return call.After, link.ErrOtherRestore
+		return call.After, private.ErrOtherRestore
 	}
 	return call.After, nil
 }

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"unicode"
 
-	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/internal/txn/turn"
+	"github.com/anodekv/anode/client/internal/conn"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/txn/coordinator"
+	"github.com/anodekv/anode/txn/slots"
+	"github.com/anodekv/anode/txn/turn"
 )
 
 // Held moments. A function that only reads, and keeps losing, reads at one past time.

@@ -8,14 +8,14 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/internal/txn/turn"
+	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/txn/coordinator"
+	"github.com/anodekv/anode/txn/slots"
+	"github.com/anodekv/anode/txn/turn"
 )
 
-// This file implements [link.Large].
+// This file implements [private.Large].
 
 const (
 	// entryBytes is about the memory of an entry until its transaction ends, without key and value.
@@ -28,8 +28,8 @@ const (
 
 // bulk is the part of a transaction that only the Redis server uses. Otherwise it is zero.
 type bulk struct {
-	meter link.Meter // see [link.Large.SetMeter]
-	// related is nil or the function of [link.Large.SetRelated].
+	meter private.Meter // see [private.Large.SetMeter]
+	// related is nil or the function of [private.Large.SetRelated].
 	related func(key string) string
 	// smallReads counts the reads of a few keys. ahead is nil until they are many.
 	smallReads int
@@ -37,7 +37,7 @@ type bulk struct {
 	firstPages firstPages
 }
 
-func (t linkedTxn) SetMeter(m link.Meter)                   { t.bulk.meter = m }
+func (t linkedTxn) SetMeter(m private.Meter)                { t.bulk.meter = m }
 func (t linkedTxn) SetRelated(prefixOf func(string) string) { t.bulk.related = prefixOf }
 func (t linkedTxn) Held() bool                              { return t.contention.held }
 

@@ -3,9 +3,9 @@ package client
 import (
 	"time"
 
-	"github.com/anodekv/anode/internal/base/env"
-	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/client/internal/conn"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/env"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -17,10 +17,10 @@ type (
 )
 
 func init() {
-	link.Client = func(db interface{ EarlyCommits() (early, sent uint64) }) link.Cluster {
+	private.Client = func(db interface{ EarlyCommits() (early, sent uint64) }) private.Cluster {
 		return linkedClient{db.(*Client)}
 	}
-	link.Txn = func(tx interface{ Sum(key string) int64 }) link.Transaction { return linkedTxn{tx.(*Txn)} }
+	private.Txn = func(tx interface{ Sum(key string) int64 }) private.Transaction { return linkedTxn{tx.(*Txn)} }
 }
 
 func (c linkedClient) Env() env.Env { return c.env }

@@ -3,12 +3,12 @@ package client
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/client/private"
 )
 
 func TestLinksDoNotAllocate(t *testing.T) {
 	db, tx := new(Client), new(Txn)
-	if n := testing.AllocsPerRun(100, func() { link.Client(db); link.Txn(tx).HasPage(ScanOptions{Prefix: "a"}) }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { private.Client(db); private.Txn(tx).HasPage(ScanOptions{Prefix: "a"}) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/internal/transport"
 )
 
 // The fake's base port knows only the question for the topology, like a node of an older version.

@@ -7,11 +7,11 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/client/internal/conn"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/txn/coordinator"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 // Slots move between shards. A call that names only keys takes the layout that is in force when it

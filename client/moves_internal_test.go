@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/watch"
 )

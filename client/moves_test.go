@@ -12,8 +12,8 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -132,7 +132,7 @@ var moveScenarios = []struct {
 		}
 		ensure(err == nil, err)
 		err = errors.Join(second(s.db.NowFor(s.ctx, s.key(1, "g"))), second(s.db.GetMulti(s.ctx, slices.Repeat(s.keys, 8)...)),
-			second(link.Client(s.db).Level(s.ctx)), second(link.Client(s.db).ConfirmServing(s.ctx)))
+			second(private.Client(s.db).Level(s.ctx)), second(private.Client(s.db).ConfirmServing(s.ctx)))
 		ensure(err == nil, err)
 	}},
 }

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/access/login"
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/client/users"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/client/private/users"
+	"github.com/anodekv/anode/internal/auth/login"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/local"
 )
 
@@ -32,7 +32,7 @@ func TestUsersAndMonitorsAcrossAMove(t *testing.T) {
 	root, secret, key := open(cluster.ClientKey()), [wire.KeySize]byte{1}, new(split).key(1, "bill")
 	must(t, root.Put(ctx, key, nil, client.WithTTL(time.Hour)))
 	credential := login.NewCredential(secret)
-	user := credential.Record("billing", rights.Permissions{Write: []string{key}})
+	user := credential.Record("billing", perm.Permissions{Write: []string{key}})
 	must(t, users.Write(ctx, root, user))
 	db := open(secret[:])
 	snapshot, err := db.Snapshot(ctx)
@@ -51,7 +51,7 @@ func TestUsersAndMonitorsAcrossAMove(t *testing.T) {
 
 	secret[0]++ // an admin that revokes itself can confirm no layout afterwards
 	credential = login.NewCredential(secret)
-	admin := credential.Record("admin", rights.Permissions{Admin: true})
+	admin := credential.Record("admin", perm.Permissions{Admin: true})
 	must(t, users.Write(ctx, root, admin))
 	admin.Revoked = true
 	err = users.Write(ctx, open(secret[:]), admin)

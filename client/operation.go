@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/anodekv/anode/internal/client/conn"
+	"github.com/anodekv/anode/client/internal/conn"
 	"github.com/anodekv/anode/txn"
 )
 

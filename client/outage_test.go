@@ -12,10 +12,10 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/lock"
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 )
@@ -111,13 +111,13 @@ func publicCalls() []publicCall {
 		{"Leader", ownShard, func(ctx ctx, db db, k string) error { return absent(errorOf(lock.Leader(ctx, db, k))) }},
 		{"Leaders", ownShard, func(ctx ctx, db db, k string) error { return firstError(lock.Leaders(ctx, db, k)) }},
 		{"users", ownShard, func(ctx ctx, db db, k string) error {
-			_, err := link.Client(db).Page(ctx, wire.ShardID(db.ShardOf(k)), rights.UsersRequest{})
+			_, err := private.Client(db).Page(ctx, wire.ShardID(db.ShardOf(k)), perm.UsersRequest{})
 			if ctx.Err() == nil && errors.Is(err, client.ErrUnsupported) { // the shard has answered that users need encryption
 				return nil
 			}
 			return err
 		}},
-		{"level", allShards, func(ctx ctx, db db, _ string) error { return errorOf(link.Client(db).Level(ctx)) }},
+		{"level", allShards, func(ctx ctx, db db, _ string) error { return errorOf(private.Client(db).Level(ctx)) }},
 		{"Scan", allShards, func(ctx ctx, db db, _ string) error { return errorOf(db.Scan(ctx, client.ScanOptions{})) }},
 		{"Count", allShards, func(ctx ctx, db db, _ string) error { return errorOf(db.Count(ctx, "")) }},
 		{"DeletePrefix without a tag", allShards, func(ctx ctx, db db, _ string) error { return errorOf(db.DeletePrefix(ctx, "p")) }},

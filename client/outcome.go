@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/anodekv/anode/internal/client/conn"
+	"github.com/anodekv/anode/client/internal/conn"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/txn/coordinator"
 )
 
 // Outcome is what became of a transaction.

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/internal/txn/turn"
+	"github.com/anodekv/anode/client/internal/conn"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/turn"
 )
 
 // Pipelined lets [Client.Update] begin at a hot key before the transaction ahead of it has

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/internal/transport"
 )
 
 // idleCounter counts the turns of a client that begin without a datagram.

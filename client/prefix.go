@@ -130,15 +130,15 @@ func (d *deletion) deleteSome(ctx context.Context, keys []string) (rest []string
 	}
 	ctx, cancel := d.step(ctx)
 	defer cancel()
-	var done batch
+	var done deletedBatch
 	if n > deleteFewKeys {
-		done, err = UpdateValue(ctx, d.c, func(ctx context.Context, tx *Txn) (batch, error) {
+		done, err = UpdateValue(ctx, d.c, func(ctx context.Context, tx *Txn) (deletedBatch, error) {
 			return d.deleteScanned(ctx, tx, keys[:n])
 		}, Attempts(deleteScanAttempts))
 	}
 	// To validate a scan takes old versions, which a full shard may lack.
 	if n <= deleteFewKeys || isConflict(err) || errors.Is(err, ErrTooOld) {
-		done, err = UpdateValue(ctx, d.c, func(ctx context.Context, tx *Txn) (batch, error) {
+		done, err = UpdateValue(ctx, d.c, func(ctx context.Context, tx *Txn) (deletedBatch, error) {
 			return deleteRead(ctx, tx, keys[:min(n, deleteFewKeys)])
 		})
 	}
@@ -148,12 +148,13 @@ func (d *deletion) deleteSome(ctx context.Context, keys []string) (rest []string
 	return keys[done.passed:], err
 }
 
-// batch says how many listed keys a transaction has passed, and how many of them it has deleted.
-type batch struct{ passed, deleted int }
+// deletedBatch says how many listed keys a transaction has passed, and how many of them it has
+// deleted.
+type deletedBatch struct{ passed, deleted int }
 
 // deleteScanned deletes those of some sorted keys that a scan finds, so it fetches no values. It
 // stops early if many new keys lie between them.
-func (d *deletion) deleteScanned(ctx context.Context, tx *Txn, keys []string) (done batch, _ error) {
+func (d *deletion) deleteScanned(ctx context.Context, tx *Txn, keys []string) (done deletedBatch, _ error) {
 	of := ScanOptions{Prefix: d.prefix, Start: keys[0], End: keys[len(keys)-1] + "\x00", Limit: 2 * len(keys), KeysOnly: true}
 	var found []string
 	for pair, err := range tx.Scan(ctx, of) {
@@ -176,9 +177,9 @@ func (d *deletion) deleteScanned(ctx context.Context, tx *Txn, keys []string) (d
 }
 
 // deleteRead deletes those of some keys that a read finds.
-func deleteRead(ctx context.Context, tx *Txn, keys []string) (batch, error) {
+func deleteRead(ctx context.Context, tx *Txn, keys []string) (deletedBatch, error) {
 	values, err := tx.GetAll(ctx, keys...)
-	done := batch{passed: len(keys)}
+	done := deletedBatch{passed: len(keys)}
 	for i, value := range values {
 		if value == nil {
 			tx.find(keys[i]).read = false // nothing depends on its absence, whose validation takes old versions

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // The benchmarks of docs/benchmarks.md on long, slow and contended transactions. With -cluster they

@@ -15,13 +15,13 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/test/mutant"
-	"github.com/anodekv/anode/internal/txn/turn"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/testutil/mutant"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/participant"
+	"github.com/anodekv/anode/txn/turn"
 	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // scene has a client, and a rival whose writes outdate its reads.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/anodekv/anode/internal/client/conn"
+	"github.com/anodekv/anode/client/internal/conn"
 )
 
 // ErrRefounded means that the nodes now belong to another bootstrap of the cluster: they were

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/anodekv/anode/internal/client/lockkeys"
+	"github.com/anodekv/anode/client/internal/lockkeys"
 	"github.com/anodekv/anode/txn"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 func TestAScanOfOnePageIsValidatedOnlyAfterAChange(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/client/internal/conn"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 // sender sends buffers to the shards, to commit or to validate them.
@@ -16,7 +16,7 @@ type sender struct {
 	stamp   *Stamp   // see [StampTo]
 	turn    *ownTurn // or nil
 	counter string   // a contended key to which the commit adds, or ""
-	// large allows a buffer beyond the limits of a request, see [link.Large.SetMeter].
+	// large allows a buffer beyond the limits of a request, see [private.Large.SetMeter].
 	large bool
 }
 

@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 )
 

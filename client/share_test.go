@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 )
 

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/client/internal/conn"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/txn/coordinator"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 // Snapshot shows the database at one timestamp. [Client.Snapshot] and [Client.SnapshotAt] return
@@ -21,7 +21,7 @@ type Snapshot struct {
 	readTime
 	// copies replace the shards that have no leader.
 	copies []Copy
-	brief  bool // see [link.Brief]
+	brief  bool // see [private.Brief]
 }
 
 // Snapshot returns a view of the database at the current timestamp. It contains everything that was
@@ -48,7 +48,7 @@ func (c *Client) SnapshotWith(ctx context.Context, copies []Copy) (*Snapshot, er
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{c: c, readTime: readTime{at: now.at.Time}, brief: link.IsBrief(ctx)}
+	s := &Snapshot{c: c, readTime: readTime{at: now.at.Time}, brief: private.IsBrief(ctx)}
 	s.used()
 	return s, nil
 }

@@ -5,7 +5,7 @@ package client_test
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 func TestMutantsOfSteps(t *testing.T) {

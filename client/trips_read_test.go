@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // inSteps reads keys one after the other.
@@ -70,7 +70,7 @@ func TestRoundTripsOfCalls(t *testing.T) {
 				}},
 				{"Put", 1, 1, 1, put},
 				{"Put", 1, 8, 1, put},
-				{"Put", 24, 1, 1, put}, // each can have two unapplied commands, see short.Full
+				{"Put", 24, 1, 1, put}, // each can have two unapplied commands, see fastpath.Full
 				{"rmw2", 1, 1, 2, func(ctx context.Context, c *client.Client, _ int) error {
 					return c.Update(ctx, func(ctx context.Context, tx *client.Txn) error { return readAndWrite(ctx, tx, fresh(0), fresh(1)) })
 				}},

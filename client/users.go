@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/client/conn"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/client/internal/conn"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/coordinator"
+	"github.com/anodekv/anode/txn/coordinator"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 func (c linkedClient) Serving() (shards []wire.ShardID) {
@@ -41,13 +41,13 @@ func (c linkedClient) Encrypts() error {
 	return newError("users", "", ErrUnsupported, errors.New("users need encryption: give all nodes a key file, and set encryption to on or required"))
 }
 
-func (c linkedClient) Page(ctx context.Context, g wire.ShardID, page rights.UsersRequest) (rights.UsersReply, error) {
+func (c linkedClient) Page(ctx context.Context, g wire.ShardID, page perm.UsersRequest) (perm.UsersReply, error) {
 	u := &conn.UsersCall{Shard: g, Page: page}
 	err := c.call(ctx, "read users", u)
 	return u.Reply, err
 }
 
-func (c linkedClient) Set(ctx context.Context, g wire.ShardID, records []rights.Encoded) error {
+func (c linkedClient) Set(ctx context.Context, g wire.ShardID, records []perm.Encoded) error {
 	return c.call(ctx, "write users", &conn.UsersCall{Shard: g, Set: records})
 }
 

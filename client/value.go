@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"github.com/anodekv/anode/internal/client/conn"
+	"github.com/anodekv/anode/client/internal/conn"
 )
 
 // UpdateValue is [Client.Update] for functions with a result. It returns the result of the attempt

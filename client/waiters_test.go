@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // mixedCalls are what a mix consists of. Each gets two keys, of which the first is popular.

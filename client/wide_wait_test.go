@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Commits at many shards wait in the client while the shards do not answer. Other calls go on.

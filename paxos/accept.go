@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // Normal operation (VR Revisited, section 4.1). The leader sends log entries, followers append them
 // in order and acknowledge them, and the leader counts the acknowledgements.

@@ -7,7 +7,7 @@ package paxos
 import (
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // hotPath sends one command through a leader and a follower: Propose, Accept, Accepted, chosen.

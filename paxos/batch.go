@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/internal/paxos/coder"
+import "github.com/anodekv/anode/internal/wire/codec"
 
 // Batch is the content of a log entry: the commands of one op, in order. It is the body of an
 // Accept.
@@ -19,12 +19,12 @@ type Batch struct {
 	Backdated bool
 }
 
-func (b *Batch) fields(c coder.Coder) []byte {
+func (b *Batch) fields(c codec.Coder) []byte {
 	optional := c.StructWithOptional(4, len(b.Reconfigure) > 0, b.Backdated)
-	coder.Int(&c, &b.Proposed)
+	codec.Int(&c, &b.Proposed)
 	c.BytesList(&b.Commands)
 	c.Bool(&b.Stepped)
-	coder.Int(&c, &b.Shift)
+	codec.Int(&c, &b.Shift)
 	if optional > 0 {
 		c.Bytes(&b.Reconfigure)
 	}

@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // One acknowledgement for a burst. An Accepted covers all earlier ops. So of the entries that a
 // leader logs at once, all but the last have [wire.FlagSilent], and followers store them without an

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // burstStory has a leader log one entry for each size at once. Only follower 1 is reachable.

@@ -3,7 +3,7 @@ package paxos
 import (
 	"math/bits"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // What a replica that lags is sent. It gets one burst at a time: when it reports a gap, when it

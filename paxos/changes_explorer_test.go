@@ -6,8 +6,8 @@ import (
 	"math/rand"
 	"slices"
 
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 // changer is an explorer whose group changes its members among the faults. Then it repairs
@@ -138,7 +138,7 @@ func (e *changer) replan() {
 		for _, id := range e.rng.Perm(e.n)[:[]int{3, 3, 5}[e.rng.Intn(3)]] {
 			plan.wanted = append(plan.wanted, e.hosts[id].name())
 		}
-	} else if !directory.SameMembers(h.entries.members, h.entries.wanted) {
+	} else if !metadata.SameMembers(h.entries.members, h.entries.wanted) {
 		e.count("plans cancelled")
 	}
 	if e.rng.Intn(3) == 0 {
@@ -367,7 +367,7 @@ func (e *changer) converge() error {
 // planIsDone reports whether the wanted members follow a leader, and no other host has a replica.
 func (e *changer) planIsDone(leader *host) bool {
 	f, names := e.newestEntries(), leader.core.conf.names
-	if f.epoch != leader.core.formation.Epoch || directory.Step(names, f.wanted, nil) != nil {
+	if f.epoch != leader.core.formation.Epoch || metadata.Step(names, f.wanted, nil) != nil {
 		return false
 	}
 	return !slices.ContainsFunc(e.hosts, func(h *host) bool {

@@ -5,7 +5,7 @@ package paxos
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 // The rules of changes of members, and the scenarios that fail without them.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Scenarios in which the members change have these commands, too. R is the number of a host.

@@ -3,7 +3,7 @@ package paxos
 import (
 	"slices"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // A leader timestamps log entries with its own wall clock, unless most clocks of the group

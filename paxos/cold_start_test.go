@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // loseAllPower cuts the power of all hosts. The group must go on from what the disks had, without

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // configuration is the place of a replica in the changes of members: the members to which it

@@ -1,8 +1,8 @@
 package paxos
 
 import (
-	"github.com/anodekv/anode/internal/paxos/fitness"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/fitness"
 )
 
 // Core is one replica. One goroutine owns it.

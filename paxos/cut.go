@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/internal/paxos/times"
+import "github.com/anodekv/anode/paxos/times"
 
 // cutSigns collects the messages which suggest that a link is cut. A process that has stood still
 // sends or reads some of them, too. Only a cut makes them go on while both processes run.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // diskScenarios are the rules about disks. Each returns what is wrong, and must notice its mutants.

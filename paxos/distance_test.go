@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // distant is a group whose messages take time.

@@ -3,7 +3,7 @@ package paxos
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/times"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // What a replica does when it learns of a later configuration, from a notice or from the directory.

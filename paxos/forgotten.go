@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // A disk can forget what was synced: it lied, or somebody has restored an old copy of it. The
 // journal then looks complete, and lacks entries that this replica has acknowledged. With them the

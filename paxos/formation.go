@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // Formation is the first start of a group. A replica without a promise on its disk may begin with
 // an empty log only if the group has never served. It cannot decide that alone: the disk may be new

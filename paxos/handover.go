@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/internal/paxos/fitness"
+import "github.com/anodekv/anode/paxos/fitness"
 
 // A leader that ends its term on purpose leaves no request without an answer. Its owner holds back
 // new requests, and the leader waits until the others are chosen and applied. The requests go on

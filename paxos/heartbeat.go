@@ -1,8 +1,8 @@
 package paxos
 
 import (
-	"github.com/anodekv/anode/internal/paxos/coder"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/codec"
 )
 
 // Leadership: heartbeats and their echoes. A heartbeat shows the followers that the leader is
@@ -219,32 +219,32 @@ func (c *Core) stepEcho(m *Message, e *Echo) {
 // Heartbeats and echoes have codecs without reflection, because a node has hundreds of them each
 // second for each shard. A field that is added to one of these types must be added here, too.
 
-func (h *Heartbeat) fields(c coder.Coder) []byte {
+func (h *Heartbeat) fields(c codec.Coder) []byte {
 	c.Struct(9)
-	coder.Uint(&c, &h.Nonce)
-	coder.Uint(&c, &h.Start)
-	coder.UintList(&c, &h.Vector)
-	coder.UintList(&c, &h.Claims)
-	coder.Int(&c, &h.Wall)
-	coder.Uint(&c, &h.Write)
-	coder.Int(&c, &h.Patience)
-	coder.Uint(&c, &h.Odd)
+	codec.Uint(&c, &h.Nonce)
+	codec.Uint(&c, &h.Start)
+	codec.UintList(&c, &h.Vector)
+	codec.UintList(&c, &h.Claims)
+	codec.Int(&c, &h.Wall)
+	codec.Uint(&c, &h.Write)
+	codec.Int(&c, &h.Patience)
+	codec.Uint(&c, &h.Odd)
 	c.Nested(h.Findings.Fields)
 	return c.End()
 }
 
-func (e *Echo) fields(c coder.Coder) []byte {
+func (e *Echo) fields(c codec.Coder) []byte {
 	c.Struct(11)
-	coder.Uint(&c, &e.Nonce)
-	coder.Int(&c, &e.Lease)
-	coder.Int(&c, &e.Wall)
-	coder.Int(&c, &e.MemoryLimit)
-	coder.Uint(&c, &e.Level)
+	codec.Uint(&c, &e.Nonce)
+	codec.Int(&c, &e.Lease)
+	codec.Int(&c, &e.Wall)
+	codec.Int(&c, &e.MemoryLimit)
+	codec.Uint(&c, &e.Level)
 	c.Bool(&e.Async)
-	coder.Uint(&c, &e.OnDisk)
+	codec.Uint(&c, &e.OnDisk)
 	c.Bool(&e.Behind)
-	coder.Uint(&c, &e.Applied)
-	coder.Uint(&c, &e.Digest)
+	codec.Uint(&c, &e.Applied)
+	codec.Uint(&c, &e.Digest)
 	c.Nested(e.Report.Fields)
 	return c.End()
 }

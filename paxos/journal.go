@@ -1,8 +1,8 @@
 package paxos
 
 import (
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos/ir"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // The journal of a replica is its log outside of the process. With [Config.Journal], Ready.Journal

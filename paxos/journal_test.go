@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos/ir"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // durability says what survives the end of a process.

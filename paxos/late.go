@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/internal/paxos/times"
+import "github.com/anodekv/anode/paxos/times"
 
 // Requests that arrive late. The log is trimmed right behind a replica that catches up, so a
 // request that was overtaken seems to need a snapshot. The replica would take it, and begin again.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // A learner copies the state of a group before it becomes a member, so that the change need not

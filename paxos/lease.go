@@ -3,8 +3,8 @@ package paxos
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // Leader leases are optional. A leader that holds one confirms reads at once, without a read-index

@@ -1,8 +1,8 @@
 package paxos
 
 import (
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Feature levels. What a command in the log does may change only at a new feature level. The level

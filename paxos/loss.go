@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // Loss of a majority. If more than f replicas lose their state at the same time, none of them can
 // recover, and chosen entries may be missing at the others. The group then stays closed and reports

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/fitness"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/fitness"
 	"github.com/anodekv/anode/paxos/ir"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // members are the n = 2f+1 replicas of a group, as one of them sees it. All quorums and the leader

@@ -1,9 +1,9 @@
 package paxos
 
 import (
-	"github.com/anodekv/anode/internal/paxos/coder"
-	"github.com/anodekv/anode/internal/paxos/fitness"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/codec"
+	"github.com/anodekv/anode/paxos/fitness"
 )
 
 // Message is a frame from another replica of the group.
@@ -161,11 +161,11 @@ type Entries struct {
 	Left int
 }
 
-func (e *Entries) fields(c coder.Coder) []byte {
+func (e *Entries) fields(c codec.Coder) []byte {
 	c.Struct(3)
-	coder.Uint(&c, &e.Purpose)
+	codec.Uint(&c, &e.Purpose)
 	c.BytesList(&e.Bodies)
-	coder.Int(&c, &e.Left)
+	codec.Int(&c, &e.Left)
 	return c.End()
 }
 
@@ -185,21 +185,21 @@ type SnapshotChunk struct {
 	Size int
 }
 
-func (b *SnapshotChunk) fields(c coder.Coder) []byte {
+func (b *SnapshotChunk) fields(c codec.Coder) []byte {
 	c.Struct(8)
-	coder.Uint(&c, &b.Purpose)
-	coder.Uint(&c, &b.From)
-	coder.Uint(&c, &b.Offset)
+	codec.Uint(&c, &b.Purpose)
+	codec.Uint(&c, &b.From)
+	codec.Uint(&c, &b.Offset)
 	c.Bytes(&b.Data)
-	coder.Int(&c, &b.Left)
+	codec.Int(&c, &b.Left)
 	c.Bytes(&b.Next)
 	c.Bool(&b.Last)
-	coder.Int(&c, &b.Size)
+	codec.Int(&c, &b.Size)
 	return c.End()
 }
 
 // appendSnapshotChunk is like snapshotBody.Append, but does not move b to the heap.
-func appendSnapshotChunk(dst []byte, b *SnapshotChunk) []byte { return b.fields(coder.To(dst)) }
+func appendSnapshotChunk(dst []byte, b *SnapshotChunk) []byte { return b.fields(codec.To(dst)) }
 
 // Recover asks for the state of the group. Header.View is the highest view that the sender has ever
 // promised, or heard of since it started. It waits for the leader of that view or of a later one,
@@ -220,17 +220,17 @@ type RecoverReply struct {
 
 // Message bodies. Accepted, Gap, ReadIndexProbe and ReadIndexReply have none.
 var (
-	batchBody        = coder.Define(wire.KindAccept, (*Batch).fields)
-	heartbeatBody    = coder.Define(wire.KindHeartbeat, (*Heartbeat).fields)
-	echoBody         = coder.Define(wire.KindEcho, (*Echo).fields)
+	batchBody        = codec.Define(wire.KindAccept, (*Batch).fields)
+	heartbeatBody    = codec.Define(wire.KindHeartbeat, (*Heartbeat).fields)
+	echoBody         = codec.Define(wire.KindEcho, (*Echo).fields)
 	askBody          = wire.Define[Ask](wire.KindAsk)
 	answerBody       = wire.Define[Answer](wire.KindAnswer)
 	suspectBody      = wire.Define[Suspect](wire.KindSuspect)
 	viewChangeBody   = wire.Define[ViewChange](wire.KindViewChange)
 	newViewBody      = wire.Define[NewView](wire.KindNewView)
 	fetchBody        = wire.Define[Fetch](wire.KindFetch)
-	entriesBody      = coder.Define(wire.KindEntries, (*Entries).fields)
-	snapshotBody     = coder.Define(wire.KindSnapshot, (*SnapshotChunk).fields)
+	entriesBody      = codec.Define(wire.KindEntries, (*Entries).fields)
+	snapshotBody     = codec.Define(wire.KindSnapshot, (*SnapshotChunk).fields)
 	recoverBody      = wire.Define[Recover](wire.KindRecover)
 	recoverReplyBody = wire.Define[RecoverReply](wire.KindRecoverReply)
 )

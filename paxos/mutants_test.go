@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 // mistakes are known bugs that can be enabled. Each one makes a scenario fail, and most make the

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 // A group whose members change runs on named hosts. The name of a host is its number, which need
@@ -37,7 +37,7 @@ func (f *entries) merge(other *entries) (news bool) {
 // told returns what a node tells its replica.
 func (f *entries) told() (Past, Metadata) {
 	return Past{Served: f.served, Epoch: f.epoch},
-		Metadata{Members: f.members, Next: directory.Step(f.members, f.wanted, nil), Wanted: f.wanted, Leader: f.leader}
+		Metadata{Members: f.members, Next: metadata.Step(f.members, f.wanted, nil), Wanted: f.wanted, Leader: f.leader}
 }
 
 // newNamedGroup returns hosts of which the first ones are the members.
@@ -99,7 +99,7 @@ func (g *group) fromMember(h *host, p packet) bool {
 func (g *group) tend(h *host) {
 	f, name := &h.entries, h.name()
 	if h.core == nil && (h.disk.Formation.DiskID != 0 || slices.Contains(f.members, name) ||
-		f.served && slices.Contains(directory.Learners(f.members, f.wanted), name)) {
+		f.served && slices.Contains(metadata.Learners(f.members, f.wanted), name)) {
 		g.start(h)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // offloadedProposals models the part of an offload that records proposals.

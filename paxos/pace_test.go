@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // accepts counts the Accepts that a group sends, and their bytes, by receiver.

@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // A group that has served never forms again by itself. If all of its disks were replaced, no
 // replica remembers that it has served, and formation would succeed with an empty log. So the owner

@@ -5,7 +5,7 @@ package paxos
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 // A group that has served begins again by itself, or in a generation that it has had.

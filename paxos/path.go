@@ -1,8 +1,8 @@
 package paxos
 
 import (
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // SetPathBytes tells a leader the size of the largest datagram that reaches all followers whole, or

@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/internal/paxos/times"
+import "github.com/anodekv/anode/paxos/times"
 
 // Patience. A replica is silent while it decodes, saves or applies a command, and a large one can
 // take longer than the election timeout. So the leader announces such work before it begins. Its

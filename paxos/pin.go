@@ -3,8 +3,8 @@ package paxos
 import (
 	"math"
 
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // A snapshot is useless without the entries that follow it. So its source pins them, until the

@@ -3,7 +3,7 @@ package paxos
 import (
 	"slices"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // formPoll is a round of [Form] requests to all other replicas. The zero formPoll is none.

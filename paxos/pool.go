@@ -3,8 +3,8 @@ package paxos
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 const (

@@ -1,9 +1,9 @@
 package paxos
 
 import (
-	"github.com/anodekv/anode/internal/paxos/fitness"
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/fitness"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // What a replica knows about the state of its group. It is for operators; the protocol does not

@@ -3,7 +3,7 @@ package paxos
 import (
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // A replica that carries its copy into a new generation still knows since when it has no leader.

@@ -3,7 +3,7 @@ package paxos
 import (
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // living is a group whose messages arrive at once.

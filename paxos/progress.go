@@ -1,8 +1,8 @@
 package paxos
 
 import (
-	"github.com/anodekv/anode/internal/paxos/rtt"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // The progress of followers. A leader sends each new entry to all followers, once. The tracker

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos/ir"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // Proposals, for early decisions. Package ir describes the idea. A follower records proposals of

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos/ir"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn/tapir"
 )
 

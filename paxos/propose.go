@@ -3,7 +3,7 @@ package paxos
 import (
 	"errors"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Errors of Propose and Read. The call had no effect if one of them is returned.

@@ -3,9 +3,9 @@ package paxos
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/rtt"
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // Linearizable reads. Before a leader answers a read, f followers must confirm that it still leads.

@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // In normal operation a core has duties only after an event: a message, a tick, a call that changes
 // its state, or the end of a delay. One Ready returns all of them. So the owner asks [Core.Due],

@@ -3,7 +3,7 @@ package paxos
 import (
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // A claim fails while the journal has no room. No event tells the core when it has room again.

@@ -3,8 +3,8 @@ package paxos
 import (
 	"bytes"
 
-	"github.com/anodekv/anode/internal/paxos/rtt"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // receiver is the receiving end of log transfers. It collects entries and parts of a snapshot

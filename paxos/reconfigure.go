@@ -3,9 +3,9 @@ package paxos
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // A change of members, in the configuration that it ends. docs/design/members.md has the rules.

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/rtt"
-	"github.com/anodekv/anode/internal/paxos/times"
+	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos/ir"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // proposals are the recorded proposals, and what the journal does not have of them yet.

@@ -1,8 +1,8 @@
 package paxos
 
 import (
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // Recovery of a replica that has lost its state (VR Revisited, section 4.3, with the crash vectors

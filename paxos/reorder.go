@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 const (
 	// reorderEntries is the number of entries that the buffer holds. A small entry can overtake

@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/internal/paxos/times"
+import "github.com/anodekv/anode/paxos/times"
 
 // A member that lags may slow its group down to a quarter of the rate that the log had before. If
 // it needs more, an operator is told.

@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // Snapshot transfer. A replica that needs entries which its source no longer holds receives a
 // snapshot of the applied state instead. Snapshots are taken on demand, at the last applied op. The

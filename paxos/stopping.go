@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // Orderly stops. A replica without a journal loses its state when it stops, so it should not stop
 // while f others are without theirs. It asks the members with an [Ask]. Those that have their state

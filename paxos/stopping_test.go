@@ -3,7 +3,7 @@ package paxos
 import (
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // All replicas of a group are to stop at the same time, as by one command for all hosts. Each one

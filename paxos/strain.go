@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/internal/paxos/times"
+import "github.com/anodekv/anode/paxos/times"
 
 // Strain. On a busy machine processes wait for the processor, for longer than the election timeout.
 // A new leader would wait just as long, and each change adds synced writes and repeated requests.

@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // Failure detection. A follower that no longer hears from its leader asks the others first, as in
 // Raft's PreVote. So a replica that merely receives nothing neither disturbs the group nor moves to

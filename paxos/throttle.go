@@ -1,6 +1,6 @@
 package paxos
 
-import "github.com/anodekv/anode/internal/paxos/times"
+import "github.com/anodekv/anode/paxos/times"
 
 // What is kept for a replica that lags. The log may exceed its limits for it, because to send
 // entries is cheaper than to send a snapshot. If the log has become long that way, the leader slows

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // heavyLoad is a group whose leader is offered more than a follower that lags is sent.

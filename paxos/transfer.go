@@ -3,7 +3,7 @@ package paxos
 import (
 	"math"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Log transfer between replicas. The [receiver] keeps the entries aside until they are complete,

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // copying returns a follower that copies entries from replica 0, with its own clock.

@@ -1,8 +1,8 @@
 package paxos
 
 import (
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos/ir"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // View change (VR Revisited, section 4.2). Every replica that has promised the view announces it

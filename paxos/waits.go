@@ -3,7 +3,7 @@ package paxos
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/feature"
 )
 
 // Wait is what a change of members waits for, as one replica sees it.

@@ -1,8 +1,8 @@
 package txn
 
 import (
-	"github.com/anodekv/anode/internal/txn/client/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/coordinator/times"
 )
 
 const (

@@ -3,8 +3,8 @@ package txn
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/txn/client/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/coordinator/times"
 )
 
 func TestBackoffIsMeasuredInAttempts(t *testing.T) {

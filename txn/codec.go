@@ -1,8 +1,8 @@
 package txn
 
 import (
-	"github.com/anodekv/anode/internal/paxos/coder"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/codec"
 )
 
 // The bodies of puts and gets have codecs without reflection, which took an eighth of a server's
@@ -10,32 +10,32 @@ import (
 // package wire fail otherwise.
 
 // AppendID appends the encoding of an ID, for codecs without reflection.
-func AppendID(dst []byte, id *ID) []byte { return id.fields(coder.To(dst)) }
+func AppendID(dst []byte, id *ID) []byte { return id.fields(codec.To(dst)) }
 
 // DecodeID decodes the result of [AppendID].
-func DecodeID(d *wire.Decoder, id *ID) { id.fields(coder.From(d)) }
+func DecodeID(d *wire.Decoder, id *ID) { id.fields(codec.From(d)) }
 
 // AppendWork appends the encoding of a Work, for codecs without reflection.
-func AppendWork(dst []byte, w *Work) []byte { return w.fields(coder.To(dst)) }
+func AppendWork(dst []byte, w *Work) []byte { return w.fields(codec.To(dst)) }
 
 // DecodeWork decodes the result of [AppendWork]. It reuses the lists of w.
-func DecodeWork(d *wire.Decoder, w *Work) { w.fields(coder.From(d)) }
+func DecodeWork(d *wire.Decoder, w *Work) { w.fields(codec.From(d)) }
 
-func (id *ID) fields(c coder.Coder) []byte {
+func (id *ID) fields(c codec.Coder) []byte {
 	c.Struct(2)
-	coder.Uint(&c, &id.Client)
-	coder.Uint(&c, &id.Seq)
+	codec.Uint(&c, &id.Client)
+	codec.Uint(&c, &id.Seq)
 	return c.End()
 }
 
-func (p *Position) fields(c coder.Coder) []byte {
+func (p *Position) fields(c codec.Coder) []byte {
 	c.Struct(2)
-	coder.Uint(&c, &p.Op)
-	coder.Uint(&c, &p.Index)
+	codec.Uint(&c, &p.Op)
+	codec.Uint(&c, &p.Index)
 	return c.End()
 }
 
-func (r *Read) fields(c coder.Coder) []byte {
+func (r *Read) fields(c codec.Coder) []byte {
 	c.Struct(3)
 	c.Bytes(&r.Key)
 	c.Bool(&r.Found)
@@ -43,7 +43,7 @@ func (r *Read) fields(c coder.Coder) []byte {
 	return c.End()
 }
 
-func (r *Range) fields(c coder.Coder) []byte {
+func (r *Range) fields(c codec.Coder) []byte {
 	c.Struct(3)
 	c.Bytes(&r.Start)
 	c.Bytes(&r.End)
@@ -51,61 +51,61 @@ func (r *Range) fields(c coder.Coder) []byte {
 	return c.End()
 }
 
-func (w *Write) fields(c coder.Coder) []byte {
+func (w *Write) fields(c codec.Coder) []byte {
 	c.Struct(6)
 	c.Bytes(&w.Key)
 	c.Bytes(&w.Value)
 	c.Bool(&w.Delete)
-	coder.Uint(&c, &w.Op)
+	codec.Uint(&c, &w.Op)
 	c.Bytes(&w.Old)
-	coder.Int(&c, &w.Expiry)
+	codec.Int(&c, &w.Expiry)
 	return c.End()
 }
 
-func (w *Work) fields(c coder.Coder) []byte {
+func (w *Work) fields(c codec.Coder) []byte {
 	c.Struct(3)
-	coder.List(&c, &w.Reads, (*Read).fields)
-	coder.List(&c, &w.Ranges, (*Range).fields)
-	coder.List(&c, &w.Writes, (*Write).fields)
+	codec.List(&c, &w.Reads, (*Read).fields)
+	codec.List(&c, &w.Ranges, (*Range).fields)
+	codec.List(&c, &w.Writes, (*Write).fields)
 	return c.End()
 }
 
-func (s *Submit) fields(c coder.Coder) []byte {
+func (s *Submit) fields(c codec.Coder) []byte {
 	optional := c.StructWithOptional(7, len(s.Parts) > 0, s.Credential != 0, s.Ownership != 0, s.Turn != 0, s.Unfinished != 0)
 	c.Nested(s.ID.fields)
-	coder.Uint(&c, &s.Session)
-	coder.Uint(&c, &s.LowWater)
+	codec.Uint(&c, &s.Session)
+	codec.Uint(&c, &s.LowWater)
 	c.Nested(s.Work.fields)
-	coder.Int(&c, &s.After)
+	codec.Int(&c, &s.After)
 	c.Bool(&s.Stamped)
 	c.Bool(&s.FullQuorum)
 	if optional > 0 {
 		c.Bytes((*[]byte)(&s.Parts))
 	}
 	if optional > 1 {
-		coder.Uint(&c, &s.Credential)
+		codec.Uint(&c, &s.Credential)
 	}
 	if optional > 2 {
-		coder.Uint(&c, &s.Ownership)
+		codec.Uint(&c, &s.Ownership)
 	}
 	if optional > 3 {
-		coder.Uint(&c, &s.Turn)
+		codec.Uint(&c, &s.Turn)
 	}
 	if optional > 4 {
-		coder.Uint(&c, &s.Unfinished)
+		codec.Uint(&c, &s.Unfinished)
 	}
 	return c.End()
 }
 
-func (r *TxnReply) fields(c coder.Coder) []byte {
+func (r *TxnReply) fields(c codec.Coder) []byte {
 	optional := c.StructWithOptional(10, len(r.Denial) > 0, r.Blocked, r.Saves != 0, len(r.Hot) > 0, r.Stranded, r.Awaits != 0)
 	c.Nested(r.ID.fields)
-	coder.Uint(&c, &r.Status)
-	coder.Int(&c, &r.Time)
+	codec.Uint(&c, &r.Status)
+	codec.Int(&c, &r.Time)
 	c.Bytes(&r.Key)
 	c.Bool(&r.Early)
-	coder.Uint(&c, &r.Level)
-	coder.Uint(&c, &r.Failure)
+	codec.Uint(&c, &r.Level)
+	codec.Uint(&c, &r.Failure)
 	c.IntList(&r.Sums)
 	c.Bool(&r.Awaited)
 	c.Bool(&r.Provisional)
@@ -116,7 +116,7 @@ func (r *TxnReply) fields(c coder.Coder) []byte {
 		c.Bool(&r.Blocked)
 	}
 	if optional > 2 {
-		coder.Int(&c, &r.Saves)
+		codec.Int(&c, &r.Saves)
 	}
 	if optional > 3 {
 		c.Bytes(&r.Hot)
@@ -125,35 +125,35 @@ func (r *TxnReply) fields(c coder.Coder) []byte {
 		c.Bool(&r.Stranded)
 	}
 	if optional > 5 {
-		coder.Uint(&c, &r.Awaits)
+		codec.Uint(&c, &r.Awaits)
 	}
 	return c.End()
 }
 
-func (r *ReadRequest) fields(c coder.Coder) []byte {
+func (r *ReadRequest) fields(c codec.Coder) []byte {
 	optional := c.StructWithOptional(8, r.Ownership != 0, r.Purpose != 0, r.Turn != 0, len(r.Stable) > 0, len(r.Written) > 0, r.Asks, r.Small, len(r.Announced) > 0, r.Cache != 0, r.Restore != 0)
-	coder.Uint(&c, &r.Nonce)
+	codec.Uint(&c, &r.Nonce)
 	c.BytesList(&r.Keys)
 	c.Bool(&r.Linearizable)
-	coder.Int(&c, &r.Time)
+	codec.Int(&c, &r.Time)
 	c.Bool(&r.TimeOfDay)
 	c.Bool(&r.ForUpdate)
-	coder.Int(&c, &r.Age)
+	codec.Int(&c, &r.Age)
 	c.Bool(&r.Shared)
 	if optional > 0 {
-		coder.Uint(&c, &r.Ownership)
+		codec.Uint(&c, &r.Ownership)
 	}
 	if optional > 1 {
-		coder.Uint(&c, &r.Purpose)
+		codec.Uint(&c, &r.Purpose)
 	}
 	if optional > 2 {
-		coder.Uint(&c, &r.Turn)
+		codec.Uint(&c, &r.Turn)
 	}
 	if optional > 3 {
-		coder.List(&c, &r.Stable, (*Range).fields)
+		codec.List(&c, &r.Stable, (*Range).fields)
 	}
 	if optional > 4 {
-		coder.List(&c, &r.Written, (*Range).fields)
+		codec.List(&c, &r.Written, (*Range).fields)
 	}
 	if optional > 5 {
 		c.Bool(&r.Asks)
@@ -162,45 +162,45 @@ func (r *ReadRequest) fields(c coder.Coder) []byte {
 		c.Bool(&r.Small)
 	}
 	if optional > 7 {
-		coder.List(&c, &r.Announced, (*Write).fields)
+		codec.List(&c, &r.Announced, (*Write).fields)
 	}
 	if optional > 8 {
-		coder.Uint(&c, &r.Cache)
+		codec.Uint(&c, &r.Cache)
 	}
 	if optional > 9 {
-		coder.Uint(&c, &r.Restore)
+		codec.Uint(&c, &r.Restore)
 	}
 	return c.End()
 }
 
-func (v *Value) fields(c coder.Coder) []byte {
+func (v *Value) fields(c codec.Coder) []byte {
 	c.Struct(4)
 	c.Bool(&v.Found)
 	c.Nested(v.At.fields)
 	c.Bytes(&v.Value)
-	coder.Int(&c, &v.Expires)
+	codec.Int(&c, &v.Expires)
 	return c.End()
 }
 
-func (r *ReadReply) fields(c coder.Coder) []byte {
+func (r *ReadReply) fields(c codec.Coder) []byte {
 	optional := c.StructWithOptional(6, r.Granted, len(r.Stable) > 0, len(r.Terms) > 0, r.Uncommitted != 0, len(r.Cache) > 0)
-	coder.Uint(&c, &r.Nonce)
-	coder.List(&c, &r.Values, (*Value).fields)
-	coder.Uint(&c, &r.Applied)
-	coder.Uint(&c, &r.Changed)
-	coder.Uint(&c, &r.Skipped)
+	codec.Uint(&c, &r.Nonce)
+	codec.List(&c, &r.Values, (*Value).fields)
+	codec.Uint(&c, &r.Applied)
+	codec.Uint(&c, &r.Changed)
+	codec.Uint(&c, &r.Skipped)
 	c.Bool(&r.Skips)
 	if optional > 0 {
 		c.Bool(&r.Granted)
 	}
 	if optional > 1 {
-		coder.List(&c, &r.Stable, (*Range).fields)
+		codec.List(&c, &r.Stable, (*Range).fields)
 	}
 	if optional > 2 {
 		c.Bytes(&r.Terms)
 	}
 	if optional > 3 {
-		coder.Uint(&c, &r.Uncommitted)
+		codec.Uint(&c, &r.Uncommitted)
 	}
 	if optional > 4 {
 		c.Bytes(&r.Cache)
@@ -208,9 +208,9 @@ func (r *ReadReply) fields(c coder.Coder) []byte {
 	return c.End()
 }
 
-func (r *ValidateReply) fields(c coder.Coder) []byte {
+func (r *ValidateReply) fields(c codec.Coder) []byte {
 	optional := c.StructWithOptional(3, len(r.Terms) > 0)
-	coder.Uint(&c, &r.Nonce)
+	codec.Uint(&c, &r.Nonce)
 	c.Bool(&r.Valid)
 	c.Bytes(&r.Key)
 	if optional > 0 {

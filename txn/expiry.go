@@ -3,7 +3,7 @@ package txn
 import (
 	"math"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Expiry says when a written value expires. A positive Expiry is a [Timestamp]. A negative one is

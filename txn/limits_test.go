@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // largest returns the largest work of a transaction, in encoded bytes.

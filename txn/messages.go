@@ -3,8 +3,8 @@ package txn
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/internal/paxos/coder"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/codec"
 )
 
 // ReadRequest asks a leader for the newest committed value of each key. If a prepared transaction
@@ -53,7 +53,7 @@ type ReadRequest struct {
 	// Announced is what the transaction of a turn is about to write, for the purpose that says so.
 	Announced []Write
 	// Cache is not zero if the client can use the answers of the leader's kernel for this read.
-	// Package internal/txn/cached has the values.
+	// Package txn/fastpath has the values.
 	Cache uint8
 	// Restore is the number of the restore that sends the request, or 0 from any other client.
 	Restore uint64
@@ -365,15 +365,15 @@ type Refusal struct {
 var (
 	TopologyRequestBody = wire.Define[TopologyRequest](wire.KindTopology)
 	TopologyReplyBody   = wire.Define[TopologyReply](wire.KindTopologyReply)
-	ReadRequestBody     = coder.Define(wire.KindRead, (*ReadRequest).fields)
-	ReadReplyBody       = coder.Define(wire.KindReadReply, (*ReadReply).fields)
+	ReadRequestBody     = codec.Define(wire.KindRead, (*ReadRequest).fields)
+	ReadReplyBody       = codec.Define(wire.KindReadReply, (*ReadReply).fields)
 	ValidateRequestBody = wire.DefineWithTail[ValidateRequest](wire.KindValidate, 3)
-	ValidateReplyBody   = coder.Define(wire.KindValidateReply, (*ValidateReply).fields)
+	ValidateReplyBody   = codec.Define(wire.KindValidateReply, (*ValidateReply).fields)
 	OpenSessionBody     = wire.DefineWithTail[OpenSession](wire.KindOpenSession, 2)
 	SessionReplyBody    = wire.Define[SessionReply](wire.KindSessionReply)
 	EndSessionBody      = wire.DefineWithTail[EndSession](wire.KindEndSession, 1)
-	SubmitBody          = coder.Define(wire.KindSubmit, (*Submit).fields)
-	TxnReplyBody        = coder.Define(wire.KindTxnReply, (*TxnReply).fields)
+	SubmitBody          = codec.Define(wire.KindSubmit, (*Submit).fields)
+	TxnReplyBody        = codec.Define(wire.KindTxnReply, (*TxnReply).fields)
 	RefusalBody         = wire.DefineWithTail[Refusal](wire.KindRefusal, 1)
 	EarlyReplyBody      = wire.Define[EarlyReply](wire.KindEarly)
 )

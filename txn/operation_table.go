@@ -1,8 +1,8 @@
 package txn
 
 import (
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // operation is all that clients, leaders and replicas know about an [Operation]. The tests compare

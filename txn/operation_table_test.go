@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // These tests walk the table. They try each operation with all sample arguments on all sample keys.

@@ -1,8 +1,8 @@
 package txn
 
 import (
-	"github.com/anodekv/anode/internal/paxos/coder"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/codec"
 )
 
 // Limits of scans.
@@ -112,27 +112,27 @@ func (r *ScanReply) Rest(q ScanRequest) ScanRequest {
 // NextKey returns the first key after key.
 func NextKey(key []byte) []byte { return append(append(make([]byte, 0, len(key)+1), key...), 0) }
 
-func (p *Pair) fields(c coder.Coder) []byte {
+func (p *Pair) fields(c codec.Coder) []byte {
 	c.Struct(3)
 	c.Bytes(&p.Key)
 	c.Bytes(&p.Value)
-	coder.Int(&c, &p.Expires)
+	codec.Int(&c, &p.Expires)
 	return c.End()
 }
 
-func (r *ScanReply) fields(c coder.Coder) []byte {
+func (r *ScanReply) fields(c codec.Coder) []byte {
 	optional := c.StructWithOptional(9, r.Bytes != 0, len(r.Terms) > 0)
-	coder.Uint(&c, &r.Nonce)
+	codec.Uint(&c, &r.Nonce)
 	c.Nested(r.At.fields)
-	coder.List(&c, &r.Pairs, (*Pair).fields)
+	codec.List(&c, &r.Pairs, (*Pair).fields)
 	c.Bool(&r.More)
 	c.Bytes(&r.Next)
-	coder.Int(&c, &r.Time)
-	coder.Uint(&c, &r.Count)
+	codec.Int(&c, &r.Time)
+	codec.Uint(&c, &r.Count)
 	c.Bool(&r.Linearizable)
-	coder.Uint(&c, &r.Changed)
+	codec.Uint(&c, &r.Changed)
 	if optional > 0 {
-		coder.Uint(&c, &r.Bytes)
+		codec.Uint(&c, &r.Bytes)
 	}
 	if optional > 1 {
 		c.Bytes(&r.Terms)
@@ -143,5 +143,5 @@ func (r *ScanReply) fields(c coder.Coder) []byte {
 // Message bodies.
 var (
 	ScanRequestBody = wire.DefineWithTail[ScanRequest](wire.KindScan, 5)
-	ScanReplyBody   = coder.Define(wire.KindScanReply, (*ScanReply).fields)
+	ScanReplyBody   = codec.Define(wire.KindScanReply, (*ScanReply).fields)
 )

@@ -6,8 +6,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
 )
 

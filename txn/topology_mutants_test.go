@@ -5,7 +5,7 @@ package txn_test
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 func TestMutantsOfMerge(t *testing.T) {

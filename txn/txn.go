@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // ClientID identifies a client session. Clients choose it at random (64 bits) and never reuse it.

@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"math"
 
-	"github.com/anodekv/anode/internal/txn/client/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/coordinator/times"
 	"github.com/anodekv/anode/txn/topology"
 )
 

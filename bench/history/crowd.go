@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/bench/workloads"
+	"github.com/anodekv/anode/bench/check/programs"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // A crowd is many workers of one SDK client that begin at the same moment, so that they share
@@ -55,7 +55,7 @@ func (l *Load) crowd(ctx context.Context) {
 }
 
 // stepOfCrowd reads a pair of keys, and usually writes them.
-func (l *Load) stepOfCrowd(ctx context.Context, w *workloads.Worker, pair int) {
+func (l *Load) stepOfCrowd(ctx context.Context, w *programs.Worker, pair int) {
 	if w.Chance(mixShare) {
 		l.step(ctx, w)
 		return

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/bench/check"
-	"github.com/anodekv/anode/internal/bench/workloads"
+	"github.com/anodekv/anode/bench/check/programs"
 )
 
 // sequence returns a history of transactions that run one after another, followed by the reads of
@@ -38,7 +38,7 @@ func sequence(txns ...check.Txn) (h check.History) {
 
 func TestJudgesNotice(t *testing.T) {
 	k := keysOf(1)
-	r, a, n, l := k.Key(workloads.Register, 1), k.Many(workloads.Account, k.Accounts), k.Key(workloads.Counter, 0), k.Key(workloads.List, 0, 1)
+	r, a, n, l := k.Key(programs.Register, 1), k.Many(programs.Account, k.Accounts), k.Key(programs.Counter, 0), k.Key(programs.List, 0, 1)
 	for name, c := range map[string]struct {
 		h    check.History
 		what string // that the judgement names; empty if all is well
@@ -66,7 +66,7 @@ func TestJudgesNotice(t *testing.T) {
 }
 
 func TestTheShortestAnomalyIsShown(t *testing.T) {
-	r, s := keysOf(1).Key(workloads.Register, 1), keysOf(1).Key(workloads.Cell, 1)
+	r, s := keysOf(1).Key(programs.Register, 1), keysOf(1).Key(programs.Cell, 1)
 	h := sequence(check.Txn{Client: 1, Ops: []check.Op{check.Write(r, "x")}}, check.Txn{Client: 1, Ops: []check.Op{check.Write(s, "y")}, Outcome: check.Aborted},
 		check.Txn{Client: 2, Ops: []check.Op{check.Read(r, check.Absent), check.Read(s, check.Of("y"))}})
 	a, made, found := Judge(1, h, nil).Shortest(h)

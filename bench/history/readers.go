@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/anodekv/anode/bench/check/programs"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/bench/workloads"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // A reader repeats plain reads of one key on an SDK client of its own, so that the kernel of a
@@ -47,7 +47,7 @@ func (l *Load) read(ctx context.Context) {
 }
 
 // readSeries repeats one read. It ends when a key is absent, because that gets no entry.
-func (l *Load) readSeries(ctx context.Context, w *workloads.Worker) {
+func (l *Load) readSeries(ctx context.Context, w *programs.Worker) {
 	key := w.AnyRegister()
 	read := func() bool {
 		value, ok := w.Get(ctx, key)
@@ -60,7 +60,7 @@ func (l *Load) readSeries(ctx context.Context, w *workloads.Worker) {
 	case 1, 2:
 		w.Put(ctx, key) // the mix may lack registers
 	case 3, 4:
-		cells := w.Keys.Many(workloads.Cell, w.Keys.Cells)
+		cells := w.Keys.Many(programs.Cell, w.Keys.Cells)
 		one, other := cells[w.Rand.IntN(len(cells))], cells[w.Rand.IntN(len(cells))]
 		read = func() bool { return w.ViewInSteps(ctx, one, other) }
 	}
@@ -73,7 +73,7 @@ func (l *Load) readSeries(ctx context.Context, w *workloads.Worker) {
 
 // readUntilExpiry writes a key that soon expires, and reads it until it is gone. No kernel answers
 // a scan. So when a scan has missed the key, each later Get must. The history omits the key.
-func (l *Load) readUntilExpiry(ctx context.Context, w *workloads.Worker) {
+func (l *Load) readUntilExpiry(ctx context.Context, w *programs.Worker) {
 	key := fmt.Sprintf("%sx/%s/", w.Keys.Prefix, w.Unique())
 	ttl := time.Millisecond + time.Duration(w.Rand.Int64N(int64(longestTTL)))
 	ctx, cancel := context.WithTimeout(ctx, w.Timeout)

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/anodekv/anode/bench/check"
-	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/opendir"
 )
 
 const (

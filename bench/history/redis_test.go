@@ -17,7 +17,7 @@ import (
 
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/redis"
+	"github.com/anodekv/anode/redis"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/server"
 	goredis "github.com/redis/go-redis/v9"

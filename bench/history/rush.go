@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/bench/workloads"
+	"github.com/anodekv/anode/bench/check/programs"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 
 // rush runs rushes until the context ends.
 func (l *Load) rush(ctx context.Context) {
-	var workers []*workloads.Worker
+	var workers []*programs.Worker
 	for i := range rushWorkers {
 		workers = append(workers, l.worker(l.dbs[i%len(l.dbs)]))
 	}
@@ -28,7 +28,7 @@ func (l *Load) rush(ctx context.Context) {
 			w.Generation = int(time.Since(l.began) / listAge)
 			all.Go(func() {
 				for i := 0; i < rushLength && ctx.Err() == nil; i++ {
-					w.Rush(ctx, (l.spec.Round+n/rushesOfAKind)%workloads.Rushes)
+					w.Rush(ctx, (l.spec.Round+n/rushesOfAKind)%programs.Rushes)
 				}
 			})
 		}

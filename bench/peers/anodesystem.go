@@ -4,9 +4,9 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/anodekv/anode/bench/launch"
 	"github.com/anodekv/anode/bench/runner"
 	anode "github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // anodeSystem is a cluster and the SDK clients that use it.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/bench/launch"
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // TestDiskSystems runs workloads on the systems that sync each write. A write that they have

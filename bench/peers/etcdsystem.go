@@ -14,9 +14,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
 
+	"github.com/anodekv/anode/bench/launch"
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // etcdSystem is etcd with its default settings, in three processes of this program. All clients of

@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/bench/internal/rounds"
-	"github.com/anodekv/anode/bench/lab/netns"
+	"github.com/anodekv/anode/bench/launch"
+	"github.com/anodekv/anode/bench/netns"
 	"github.com/anodekv/anode/bench/peers/internal/latency"
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/bench/runner/rounds"
 )
 
 // builtPrograms names the directory with anode and plot, for the process that has no network.

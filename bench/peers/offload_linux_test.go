@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/bench/launch"
 )
 
 // anode is measured with the offload ack, whether or not the machine has mounted a BPF file system.

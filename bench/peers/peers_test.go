@@ -18,9 +18,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/anodekv/anode/bench/launch"
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // TestMain runs a node of raft or etcd if the test binary was started as one.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/bench/launch"
 )
 
 // nobody is the user and the group of the servers if this program runs as root, which PostgreSQL

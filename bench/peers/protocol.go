@@ -16,10 +16,10 @@ import (
 	"github.com/gomodule/redigo/redis"
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/bench/internal/rounds"
+	"github.com/anodekv/anode/bench/launch"
 	"github.com/anodekv/anode/bench/runner"
+	"github.com/anodekv/anode/bench/runner/rounds"
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // protocolLoad is what each connection sends at once. key returns a random key with a prefix.

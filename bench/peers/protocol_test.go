@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/bench/launch"
 )
 
 // Both systems answer all workloads without an error.

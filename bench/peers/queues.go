@@ -13,9 +13,9 @@ import (
 	"github.com/gomodule/redigo/redis"
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/bench/internal/rounds"
+	"github.com/anodekv/anode/bench/launch"
 	"github.com/anodekv/anode/bench/runner"
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/bench/runner/rounds"
 )
 
 // queueLoad passes jobs through one queue, and fails unless each arrives once.

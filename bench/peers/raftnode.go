@@ -24,8 +24,8 @@ const (
 	snapshotThreshold = math.MaxUint64
 	// logCacheEntries is the value of Consul.
 	logCacheEntries = 512
-	// leaderTimeout is never reached. Clients stay with the first leader, so an election would end a
-	// run. With raft's defaults, a machine that stalls for half a second causes one.
+	// leaderTimeout is never reached. Clients stay with the first leader, so an election would end
+	// a run. With raft's defaults, a machine that stalls for half a second causes one.
 	leaderTimeout = 24 * time.Hour
 )
 

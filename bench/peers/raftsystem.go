@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/bench/launch"
 )
 
 // raftAppendEntries is the default of raft's MaxAppendEntries here.

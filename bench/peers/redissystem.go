@@ -10,7 +10,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/bench/launch"
 )
 
 // redisSystem is a primary and two replicas of the program redis-server. Each has an append-only

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/bench/internal/rounds"
+	"github.com/anodekv/anode/bench/launch"
 	"github.com/anodekv/anode/bench/runner"
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/bench/runner/rounds"
 )
 
 // summary measures several systems with several workloads, and prints a table in Markdown.

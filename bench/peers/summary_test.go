@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/anodekv/anode/bench/internal/rounds"
+	"github.com/anodekv/anode/bench/runner/rounds"
 )
 
 // loner is a system that fails to start while another one runs.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anodekv/anode/bench/launch"
 	"github.com/anodekv/anode/bench/runner"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (

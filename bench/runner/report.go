@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anodekv/anode/bench/runner/csvrow"
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/test/csvrow"
 )
 
 // Report is the result of a run. CSV has the fields of JSON in the same order, except for Kinds.

@@ -3,7 +3,7 @@ package model
 import (
 	"slices"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Egress returns the packets that leave the machine in place of an outgoing one. The last is the

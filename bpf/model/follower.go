@@ -3,7 +3,7 @@ package model
 import (
 	"slices"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // followed handles an entry as a follower, in the order that bpf/src/follower.h describes: check

@@ -3,7 +3,7 @@ package model
 import (
 	"encoding/binary"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // headers is the size of the headers: Ethernet, IPv4 without options, UDP and the frame header.

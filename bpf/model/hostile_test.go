@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/bpf/hostile"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 const (

@@ -3,8 +3,8 @@ package model
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/readcache"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/readcache"
 )
 
 // MaxBody is the largest body that one record holds, and the largest proposal.

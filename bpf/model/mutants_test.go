@@ -5,7 +5,7 @@ package model
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 // mistakes are the mutants of the model, with the scenario that must notice each.

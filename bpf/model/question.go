@@ -1,8 +1,8 @@
 package model
 
 import (
-	"github.com/anodekv/anode/internal/paxos/seal"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/seal"
 )
 
 // asked tells a client which view the replica follows, as bpf/src/question.h does.

@@ -3,7 +3,7 @@ package model
 import (
 	"slices"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Wake selects the acknowledgements that are passed up.

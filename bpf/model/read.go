@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/readcache"
-	"github.com/anodekv/anode/internal/paxos/seal"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/readcache"
+	"github.com/anodekv/anode/internal/wire/seal"
 )
 
 // reader is what a slot needs to answer reads.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/bpf/model"
-	"github.com/anodekv/anode/internal/paxos/readcache"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/readcache"
 )
 
 // What another CPU does during a read. Package bpf compares all sequential cases with the programs.

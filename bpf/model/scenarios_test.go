@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Each scenario checks one rule of the programs, and must fail on the mutant that breaks it.

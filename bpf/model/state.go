@@ -1,7 +1,7 @@
 package model
 
 import (
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // StateWord is a word that user space and the programs change concurrently: fenced, generation, op.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Arm lets the programs store and acknowledge entries for a follower whose log ends at last. The

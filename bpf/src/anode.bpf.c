@@ -13,7 +13,7 @@
 #include "quorum.h"
 #include "read.h"
 #include "reasons.h"
-#include "train.h"
+#include "gso_batch.h"
 
 char terms[] SEC("license") = "Dual BSD/GPL";
 
@@ -29,7 +29,7 @@ static __always_inline enum reason handle(void *ctx, enum hook hook, __u32 lengt
 	reason = read_headers(ctx, hook, length, &s->in);
 	if (reason != REASON_NONE)
 		return reason;
-	open_train(ctx, hook, s);
+	open_gso_batch(ctx, hook, s);
 	reason = find_slot(&s->in, DESTINATION, slot);
 	if (reason != REASON_NONE)
 		return reason;

@@ -31,7 +31,7 @@ static __always_inline void answer_frame(const struct frame *in, struct frame *o
 	out->kind = kind;
 	out->flags = body == NOTED_TICKET ? FLAG_ENCRYPTED : 0;
 	out->cluster = c->cluster;
-	out->group = c->group;
+	out->shard = c->shard;
 	out->length = body;
 	out->view = c->view;
 	out->op = in->op;
@@ -188,7 +188,7 @@ static __always_inline long replace(void *ctx, enum hook hook, __u32 length, str
 	return replace_tc(ctx, &s->in, &s->out, length, body, check);
 }
 
-/* Replaces the packet by the reply. To shorten a train, the kernel first copies it into one block,
+/* Replaces the packet by the reply. To shorten a GSO batch, the kernel first copies it into one block,
  * for which it may lack the memory. The packet is then unchanged, and goes to the process as a
  * duplicate of the stored frame. */
 static __always_inline long send_answer(void *ctx, enum hook hook, __u32 length, struct scratch *s, __u32 body)

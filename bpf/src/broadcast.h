@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR BSD-2-Clause */
 /* Broadcast. User space sends one Accept with the broadcast flag, and the program sends one copy to
  * every other member. It clears the flag before it makes the first copy; the MAC was computed with
- * the flag clear. A train is copied whole, before the device cuts it. */
+ * the flag clear. A GSO batch is copied whole, before the device cuts it. */
 #pragma once
 
 #include <linux/pkt_cls.h>
@@ -10,7 +10,7 @@
 #include "identity.h"
 #include "packet.h"
 #include "state.h"
-#include "train.h"
+#include "gso_batch.h"
 
 /* A copy passes this hook again. This value of tc_index marks it. The field stays with the packet
  * inside this machine, is 0 in a new packet, and has no effect unless a traffic control filter uses
@@ -31,10 +31,10 @@ struct heading {
 	__be32 addr;
 	__be16 port;
 	__u16 more; /* as in struct packet */
-	/* The checksum field of a train has only the sum of the pseudo header, until the train is cut.
+	/* The checksum field of a GSO batch has only the sum of the pseudo header, until the GSO batch is cut.
 	 * Without checksum offload, bpf_l4_csum_replace() takes it for a complete checksum and spoils
 	 * it. So the sum is kept here, and stored last. */
-	__u16 train, pseudo;
+	__u16 gso_batch, pseudo;
 };
 
 /* The frame begins at an offset in the payload. */
@@ -88,7 +88,7 @@ static __always_inline long head_for(struct __sk_buff *skb, struct heading *h, c
 	if (bpf_l4_csum_replace(skb, UDP_CHECK + h->more, h->port, port, BPF_F_MARK_MANGLED_0 | sizeof(port)))
 		return -1;
 	h->port = port;
-	if (h->train && bpf_skb_store_bytes(skb, UDP_CHECK + h->more, &h->pseudo, sizeof(h->pseudo), 0))
+	if (h->gso_batch && bpf_skb_store_bytes(skb, UDP_CHECK + h->more, &h->pseudo, sizeof(h->pseudo), 0))
 		return -1;
 	if (bpf_skb_store_bytes(skb, 0, &hardware, ETH_ALEN, 0))
 		return -1;
@@ -147,7 +147,7 @@ static __always_inline enum reason spread(struct __sk_buff *skb, struct scratch 
 {
 	struct packet *p = &s->in;
 	struct heading h = { .addr6 = p->ip6.daddr, .addr = p->ip.daddr, .port = p->udp.dest, .more = more(p),
-			     .train = READ_ONCE(s->joined), .pseudo = p->udp.check };
+			     .gso_batch = READ_ONCE(s->joined), .pseudo = p->udp.check };
 	__u32 last = last_known(control, c);
 	__u64 hardware;
 
@@ -181,7 +181,7 @@ static __always_inline enum reason broadcast(struct __sk_buff *skb, __u32 *slot)
 	p = &s->in;
 	if (read_headers(skb, HOOK_TC, skb->len, p) != REASON_NONE)
 		return REASON_NONE;
-	open_train(skb, HOOK_TC, s);
+	open_gso_batch(skb, HOOK_TC, s);
 	if ((p->frame.flags & ~(FLAG_SILENT | FLAG_ENCRYPTED)) != FLAG_BROADCAST)
 		return REASON_NONE;
 	reason = find_slot(p, SOURCE, slot);

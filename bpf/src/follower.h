@@ -12,7 +12,7 @@
 #include "answer.h"
 #include "identity.h"
 #include "state.h"
-#include "train.h"
+#include "gso_batch.h"
 
 #define TRIES 8 /* attempts to change a cell that other CPUs change too */
 
@@ -154,7 +154,7 @@ static __always_inline enum reason confirm(void *ctx, enum hook hook, __u32 leng
 	return send_answer(ctx, hook, length, s, 0) ? REASON_UNANSWERED : REASON_READ_INDEX;
 }
 
-/* Reports whether an Accept tests the replies to trains, see shard/replica/offload_trains.go. It
+/* Reports whether an Accept tests the replies to GSO batches, see shard/replica/offload_gso_batches.go. It
  * stores nothing, and is answered like a read-index probe, with a nonce that no read has. */
 static __always_inline int is_test(enum hook hook, const struct scratch *s)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR BSD-2-Clause */
-/* The frame header of package paxos/wire: 64 bytes, little-endian, naturally aligned. A test in Go
+/* The frame header of package internal/wire: 64 bytes, little-endian, naturally aligned. A test in Go
  * encodes a frame and reads it through this struct. */
 #pragma once
 
@@ -50,7 +50,7 @@ struct frame {
 	__u8 kind;
 	__u16 flags;
 	__u64 cluster;
-	__u32 group;
+	__u32 shard;
 	__u32 length; /* of the body */
 	__u64 view;
 	__u64 op;
@@ -66,7 +66,7 @@ _Static_assert(offsetof(struct frame, version) == 4, "as in wire/header.go");
 _Static_assert(offsetof(struct frame, kind) == 5, "as in wire/header.go");
 _Static_assert(offsetof(struct frame, flags) == 6, "as in wire/header.go");
 _Static_assert(offsetof(struct frame, cluster) == 8, "as in wire/header.go");
-_Static_assert(offsetof(struct frame, group) == 16, "as in wire/header.go");
+_Static_assert(offsetof(struct frame, shard) == 16, "as in wire/header.go");
 _Static_assert(offsetof(struct frame, length) == 20, "as in wire/header.go");
 _Static_assert(offsetof(struct frame, view) == 24, "as in wire/header.go");
 _Static_assert(offsetof(struct frame, op) == 32, "as in wire/header.go");
@@ -98,7 +98,7 @@ struct noted {
 };
 
 /* With FLAG_ENCRYPTED a ticket follows the head of a Propose, and the body of a Noted. Package
- * internal/paxos/seal has the layout. */
+ * internal/wire/seal has the layout. */
 struct ticket {
 	__u64 credential;
 	__u64 random;
@@ -108,7 +108,7 @@ struct ticket {
 
 _Static_assert(sizeof(struct proposal) == 40 && sizeof(struct noted) == 40, "as in wire/proposal.go");
 
-/* The head of a CachedRead, as in package internal/paxos/readcache. With FLAG_ENCRYPTED a ticket
+/* The head of a CachedRead, as in package internal/wire/readcache. With FLAG_ENCRYPTED a ticket
  * follows it. */
 struct read_head {
 	__u64 nonce;

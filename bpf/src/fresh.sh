@@ -13,12 +13,12 @@ if [[ $version != "$wanted" ]]; then
   exit 1
 fi
 
-made=(bpf/kernel_bpfel.{go,o} bench/lab/netns/fault_bpfel.{go,o})
+made=(bpf/kernel_bpfel.{go,o} bench/netns/fault_bpfel.{go,o})
 kept=$(mktemp -d)
 restore() { cp -p --parents -t "$OLDPWD" "${made[@]}" && rm -r "$kept"; }
 cp -p --parents -t "$kept" "${made[@]}"
 trap 'cd "$kept" && restore' EXIT
-go generate ./bpf ./bench/lab/netns
+go generate ./bpf ./bench/netns
 for file in "${made[@]}"; do
   if ! cmp -s "$file" "$kept/$file"; then
     echo "$file is stale: run go generate ./$(dirname "$file") and commit the result" >&2

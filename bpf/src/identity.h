@@ -50,7 +50,7 @@ static __always_inline int is_ours(const struct packet *p, const struct config *
 
 	if (self >= MAX_MEMBERS || !is_for_this_host(p, c))
 		return 0;
-	return is_member(p, DESTINATION, c, self) && p->frame.group == c->group;
+	return is_member(p, DESTINATION, c, self) && p->frame.shard == c->shard;
 }
 
 static __always_inline enum reason check_identity(const struct packet *p, const struct config *c)
@@ -91,7 +91,7 @@ static __always_inline __u64 op_of(const struct packet *p, const struct config *
 }
 
 /* Verifies the MAC of the frame in the scratch memory, and leaves the frame unchanged. Without a
- * key there is no MAC, or a label in its place, as in package paxos/wire. */
+ * key there is no MAC, or a label in its place, as in package internal/wire. */
 static __always_inline enum reason check_mac(struct packet *p, __u32 length, const __u64 key[2])
 {
 	__u64 k0 = key[0], k1 = key[1], got = p->frame.mac, want;

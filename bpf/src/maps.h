@@ -23,7 +23,7 @@ struct slot_key {
 	__u32 addr;
 	__u16 port;
 	__u16 zero;
-	__u32 group;
+	__u32 shard;
 };
 
 struct {
@@ -43,7 +43,7 @@ struct slot_key6 {
 	struct addr6 addr;
 	__u16 port;
 	__u16 zero;
-	__u32 group;
+	__u32 shard;
 };
 
 struct {
@@ -58,9 +58,9 @@ struct client_keys {
 	/* The key of frames in plaintext; zero for none. */
 	__u64 client_key[2];
 	/* Unless this is zero, only encrypted frames are handled. The key of each is derived from it,
-	 * the frame's ticket and the founding number. */
+	 * the frame's ticket and the bootstrap number. */
 	__u64 note_master[2];
-	__u64 founding;
+	__u64 bootstrap;
 };
 
 /* The mutable state of a slot. Fields with different writers are on different cache lines. */
@@ -141,7 +141,7 @@ struct config {
 	__u64 view;
 	__u64 base;   /* the op before the first one of the view's epoch; state words and cells count from it */
 	__u64 key[2]; /* of SipHash; zero for none */
-	__u32 group;
+	__u32 shard;
 	__u32 incarnation; /* our own */
 	__u16 self;
 	__u16 leader;

@@ -67,7 +67,7 @@ static __always_inline __u32 more(const struct packet *p)
 	return READ_ONCE(p->more);
 }
 
-/* The body of the largest piece. A train has at least two of equal size. */
+/* The body of the largest piece. A GSO batch has at least two of equal size. */
 #define MAX_PIECE ((FRAME_BYTES + MAX_ENTRY) / 2)
 
 /* The incoming packet and the reply, of which only a Noted and a CachedReply have a body. The reply
@@ -96,7 +96,7 @@ struct scratch {
 		/* The verifier adds the largest offset of a piece to the largest size. */
 		__u8 for_pieces[MAX_ENTRY + MAX_PIECE];
 	};
-	/* See train.h. */
+	/* See gso_batch.h. */
 	struct frame first_piece, piece;
 	__u64 joined;
 	/* See read.h. */
@@ -211,17 +211,17 @@ static __always_inline __be16 port_at(const struct packet *p, enum end end)
 	return end == SOURCE ? p->udp.source : p->udp.dest;
 }
 
-/* Finds the slot for the packet's group, and the address and port at one of its ends. */
+/* Finds the slot for the packet's shard, and the address and port at one of its ends. */
 static __always_inline enum reason find_slot(const struct packet *p, enum end end, __u32 *slot)
 {
 	__u32 *found;
 
 	if (more(p)) {
-		struct slot_key6 key = { .addr = *addr6_at(p, end), .port = port_at(p, end), .group = p->frame.group };
+		struct slot_key6 key = { .addr = *addr6_at(p, end), .port = port_at(p, end), .shard = p->frame.shard };
 
 		found = bpf_map_lookup_elem(&slots6, &key);
 	} else {
-		struct slot_key key = { .addr = addr_at(p, end), .port = port_at(p, end), .group = p->frame.group };
+		struct slot_key key = { .addr = addr_at(p, end), .port = port_at(p, end), .shard = p->frame.shard };
 
 		found = bpf_map_lookup_elem(&slots, &key);
 	}

@@ -66,7 +66,7 @@ static __always_inline enum reason record(struct control *control, struct record
 	return REASON_RECORDED;
 }
 
-#define FOR_NOTES 1 /* the purpose of a note key, as in package internal/paxos/seal */
+#define FOR_NOTES 1 /* the purpose of a note key, as in package internal/wire/seal */
 
 /* Finds the key of the proposal and of its reply. Cells are keyed by the master, so those of other
  * masters, and those in clear, would not show a conflict. Such proposals have no valid MAC here. */
@@ -79,7 +79,7 @@ static __always_inline enum reason find_key(const struct ticket *ticket, const s
 		return REASON_WRONG_MAC;
 	if (encrypted) {
 		derive(key, ticket->credential, ticket->random);
-		derive(key, FOR_NOTES, READ_ONCE(keys->founding));
+		derive(key, FOR_NOTES, READ_ONCE(keys->bootstrap));
 	} else {
 		key->k[0] = READ_ONCE(keys->client_key[0]);
 		key->k[1] = READ_ONCE(keys->client_key[1]);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR BSD-2-Clause */
 /* The follower: tells a client which view it follows, so that the client can use the answer of a
- * leader that has not asked, see package internal/txn/short. The rule is that for a read-index
+ * leader that has not asked, see package txn/fastpath. The rule is that for a read-index
  * probe, and the keys are those of proposals. Question and answer have the layout of a Noted. */
 #pragma once
 

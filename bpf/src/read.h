@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR BSD-2-Clause */
 /* The leader: answers a client's read with an answer that the process has prepared, see package
- * internal/paxos/readcache. A read is handled in this order:
+ * internal/wire/readcache. A read is handled in this order:
  *
  *	read the generation - check the request - find and copy the entry - check that neither the entry
  *	nor the generation has ended - reply
@@ -17,7 +17,7 @@
 #include "table.h"
 
 #define SAMPLE_BITS 5          /* one hit in 32 goes to the process, as in readcache.Sampled */
-#define TAG_COUNTER 0xffffffff /* the counter for the mask of a tag, as in package internal/paxos/seal */
+#define TAG_COUNTER 0xffffffff /* the counter for the mask of a tag, as in package internal/wire/seal */
 
 /* Keeps later reads from passing earlier ones. The word belongs to this CPU, so that readers do not
  * take a cache line from each other. */
@@ -203,7 +203,7 @@ static __always_inline enum reason check_read(void *ctx, enum hook hook, struct 
 
 	if (f->cluster != r->config.cluster)
 		return REASON_WRONG_CLUSTER;
-	if (!is_for_this_host(&s->in, &r->config) || f->group != r->config.group)
+	if (!is_for_this_host(&s->in, &r->config) || f->shard != r->config.shard)
 		return REASON_WRONG_DESTINATION;
 	if (f->sender != CLIENT_SENDER)
 		return REASON_WRONG_SENDER;
@@ -244,7 +244,7 @@ static __always_inline enum reason take_entry(struct scratch *s, __u64 generatio
 }
 
 /* Builds the reply in the scratch memory. Like the process, it returns the client's proof in the field
- * chosen, and the time of the group in the field op. */
+ * chosen, and the time of the shard in the field op. */
 static __always_inline void make_cached_reply(struct scratch *s, const struct reader *r, __u32 body, int encrypted,
 					      const struct key *key, __u64 now)
 {

@@ -11,7 +11,7 @@ enum reason {
 	REASON_FOREIGN,    /* not a UDP datagram with an anode frame */
 	REASON_OPTIONS,    /* IP options, or an extension header of IPv6 */
 	REASON_FRAGMENT,   /* a fragment of a larger datagram */
-	REASON_NO_SLOT,    /* no slot for this address, port and group */
+	REASON_NO_SLOT,    /* no slot for this address, port and shard */
 	REASON_LENGTH,     /* the payload is not exactly one frame */
 	REASON_MALFORMED,  /* wrong version, flags or reserved bits */
 	REASON_OTHER_KIND, /* a kind, or a valid flag, that the programs do not handle */
@@ -21,7 +21,7 @@ enum reason {
 	REASON_WRONG_CLUSTER,
 	REASON_WRONG_VIEW,
 	REASON_WRONG_DESTINATION, /* another hardware address, or the slot belongs to another replica now */
-	REASON_WRONG_SENDER,      /* not the leader, not another member of the group, or not a client */
+	REASON_WRONG_SENDER,      /* not the leader, not another member of the shard, or not a client */
 	REASON_WRONG_SOURCE,      /* not the address of the member that the frame names */
 	REASON_WRONG_INCARNATION,
 	REASON_WRONG_MAC,
@@ -57,7 +57,7 @@ enum reason {
 
 	/* Broadcast. The first two count datagrams, the others copies. */
 	REASON_BROADCAST,
-	REASON_SEGMENTED, /* several datagrams in one packet (GSO) that are no train; sent unchanged */
+	REASON_SEGMENTED, /* several datagrams in one packet (GSO) that are no GSO batch; sent unchanged */
 	REASON_CLONED,
 	REASON_NO_NEIGHBOUR, /* hardware address unknown: no copy was made */
 	REASON_CLONE_FAILED,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR BSD-2-Clause */
-/* SipHash-2-4 (Aumasson and Bernstein, INDOCRYPT 2012) over a frame. As in package paxos/wire,
+/* SipHash-2-4 (Aumasson and Bernstein, INDOCRYPT 2012) over a frame. As in package internal/wire,
  * callers must clear the MAC field and the broadcast flag first. */
 #pragma once
 
@@ -99,7 +99,7 @@ struct key {
 	__u64 k[2];
 };
 
-/* Replaces a key by the one for two numbers, as package internal/paxos/seal does: each half is the hash of
+/* Replaces a key by the one for two numbers, as package internal/wire/seal does: each half is the hash of
  * both numbers and a byte with its index. */
 __noinline int derive(struct key *key, __u64 a, __u64 b)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR BSD-2-Clause */
-/* The memory for the reads that a leader's kernel answers. Package internal/paxos/readcache writes
+/* The memory for the reads that a leader's kernel answers. Package internal/wire/readcache writes
  * the table, and describes it. None of these maps is pinned. */
 #pragma once
 
@@ -69,7 +69,7 @@ struct reader {
 	 * boot-time clock of the host. */
 	__u64 until;
 	__u64 lease;
-	__u64 wall_ahead; /* by how much the wall clocks of the group are ahead of that clock */
+	__u64 wall_ahead; /* by how much the wall clocks of the shard are ahead of that clock */
 	__u64 proof_step; /* see wire.AddressProofs */
 
 	/* The rest changes only while the generation is 0. */

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn/topology"

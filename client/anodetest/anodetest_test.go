@@ -14,8 +14,8 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -108,7 +108,7 @@ func TestMistakes(t *testing.T) {
 func TestAClusterBeginsWithAllFeatures(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		db := anodetest.Start(t, anodetest.Nodes(nodes), anodetest.Shards(16)).Open(t)
-		level, err := link.Client(db).Level(within(t, time.Minute))
+		level, err := private.Client(db).Level(within(t, time.Minute))
 		if err != nil || level != feature.Newest {
 			t.Errorf("%d nodes begin at level %d: %v", nodes, level, err)
 		}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 // layouts keeps the clients from [Cluster.Open] up to date. By itself a client learns of a move
@@ -24,7 +24,7 @@ type layouts struct {
 func (l *layouts) await(ctx context.Context, t testing.TB, db *client.Client) {
 	t.Helper()
 	unknown := func(f slots.Entry) bool {
-		known := link.Client(db).Layout().Entry(f.Shard)
+		known := private.Client(db).Layout().Entry(f.Shard)
 		return known.Version < f.Version || f.Removed && !known.Removed
 	}
 	for slices.ContainsFunc(l.latest, unknown) {

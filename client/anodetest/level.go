@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // awaitLevel waits until all replicas of a new cluster have a feature level. Shards serve before

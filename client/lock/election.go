@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/env"
-	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/env"
 )
 
 // Campaign lets a candidate stand in an election until the context ends, and calls work whenever it
@@ -33,7 +33,7 @@ func Campaign(ctx context.Context, db *client.Client, name, candidate string, tt
 		if !goesOn {
 			return err
 		}
-		if !env.Sleep(ctx, link.Client(db).Env(), retryPause) {
+		if !env.Sleep(ctx, private.Client(db).Env(), retryPause) {
 			return ctx.Err()
 		}
 	}

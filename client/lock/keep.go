@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/env"
+	"github.com/anodekv/anode/internal/env"
 )
 
 var (

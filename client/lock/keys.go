@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/client/lockkeys"
+	"github.com/anodekv/anode/client/internal/lockkeys"
 )
 
 // keys is the prefix of the keys of one lock. Processes of different versions share these keys, so

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/env"
-	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/env"
 )
 
 // removal is the deletion of a place, and of the lock if it has that.
@@ -94,7 +94,7 @@ func (p *place) vacate(ctx context.Context) (length int64, _ error) {
 	}
 	blind := p.owns.Load()
 	for sure := true; ; blind = false {
-		length, whole, err := p.deleteOwn(link.Impatient(ctx), blind)
+		length, whole, err := p.deleteOwn(private.Impatient(ctx), blind)
 		if err == nil {
 			p.removal.late.Store(sure && !whole)
 			return length, nil

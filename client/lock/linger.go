@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/env"
+	"github.com/anodekv/anode/internal/env"
 )
 
 // lifetime is the time to live of the counters and of the owner's key.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
-	"github.com/anodekv/anode/internal/base/env"
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/env"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

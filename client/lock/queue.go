@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/env"
-	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/env"
 )
 
 // lookBack is among how many numbers a waiter looks for the one before it, until it knows the
@@ -46,7 +46,7 @@ func (p *place) advance(ctx context.Context) (token client.Stamp, err error) {
 		before, ahead, err := p.before(ctx, from)
 		if err == nil && before == "" {
 			var owner int64
-			token, owner, err = p.take(link.Impatient(ctx))
+			token, owner, err = p.take(private.Impatient(ctx))
 			p.noteBlocked(err)
 			if owner == 0 {
 				p.owns.Store(err == nil)

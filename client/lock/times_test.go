@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	log "github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/internal/txn/client/times"
+	log "github.com/anodekv/anode/paxos/times"
+	"github.com/anodekv/anode/txn/coordinator/times"
 )
 
 func TestRelationsToTheProtocols(t *testing.T) {

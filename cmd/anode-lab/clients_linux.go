@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/bench/lab/netns"
+	"github.com/anodekv/anode/bench/netns"
 )
 
 // The names of the hidden commands that measure a cluster.

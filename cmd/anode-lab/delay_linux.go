@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/bench/lab/netns"
+	"github.com/anodekv/anode/bench/netns"
 )
 
 // delayIsOn is what the process writes that delays a cluster's packets, as soon as it does.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/bench/netns"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/bench/lab/torture"
+	"github.com/anodekv/anode/bench/netns"
+	"github.com/anodekv/anode/bench/torture"
 )
 
 func figuresCommand() *cobra.Command {

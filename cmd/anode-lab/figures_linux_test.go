@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/anodekv/anode/bench/lab/torture"
+	"github.com/anodekv/anode/bench/torture"
 )
 
 // More clients crash than the shards allow one host in a row, and all nodes are killed at once.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/bench/lab/sim"
-	"github.com/anodekv/anode/bench/lab/torture"
+	"github.com/anodekv/anode/bench/sim"
+	"github.com/anodekv/anode/bench/torture"
 )
 
 func TestItemsOfListsKeepTheirSpaces(t *testing.T) {

@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/bench/lab/paper"
-	"github.com/anodekv/anode/bench/lab/torture"
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/bench/electrode"
+	"github.com/anodekv/anode/bench/launch"
+	"github.com/anodekv/anode/bench/netns"
+	"github.com/anodekv/anode/bench/torture"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -26,7 +26,7 @@ import (
 func labCommands() []*cobra.Command {
 	return []*cobra.Command{upCommand(), downCommand(), runCommand(), delayCommand(), offloadCommand(),
 		clientsCommand(offloadClients, measureOffloads), tortureCommand(), tortureClientsCommand(),
-		figuresCommand(), paperCommand(), clientsCommand(paperClients, paper.Measure), scaleCommand(), encryptionCommand(),
+		figuresCommand(), paperCommand(), clientsCommand(paperClients, electrode.Measure), scaleCommand(), encryptionCommand(),
 		sizingCommand()}
 }
 

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/bench/lab/netns"
+	"github.com/anodekv/anode/bench/netns"
 	"github.com/anodekv/anode/bpf"
 )
 

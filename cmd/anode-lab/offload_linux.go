@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/bench/lab/netns"
+	"github.com/anodekv/anode/bench/netns"
+	"github.com/anodekv/anode/bench/runner/csvrow"
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/test/csvrow"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 )

@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/bench/lab/paper"
-	"github.com/anodekv/anode/bench/lab/torture"
+	"github.com/anodekv/anode/bench/electrode"
+	"github.com/anodekv/anode/bench/netns"
+	"github.com/anodekv/anode/bench/torture"
 	"github.com/anodekv/anode/bpf"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -25,7 +25,7 @@ import (
 // paperRun has the flags of anode-lab paper.
 type paperRun struct {
 	cfg  netns.Config
-	plan paper.Plan
+	plan electrode.Plan
 	dir  string
 	plot string // the program that draws
 	// defaults replaces the clusters of the paper by one with the default settings.
@@ -80,7 +80,7 @@ func (p *paperRun) check() error {
 	if p.plan.Runs < 1 || p.plan.For < 100*time.Millisecond {
 		return errors.New("--runs must be at least 1, and --for at least 100ms")
 	}
-	if _, err := os.Stat(filepath.Join(p.dir, paper.File)); err == nil {
+	if _, err := os.Stat(filepath.Join(p.dir, electrode.File)); err == nil {
 		return fmt.Errorf("%s has an earlier measurement: remove it, or choose another directory", p.dir)
 	}
 	return canOffload()
@@ -101,13 +101,13 @@ func (p *paperRun) run(ctx context.Context, out io.Writer) error {
 	if err := os.MkdirAll(p.dir, 0o755); err != nil {
 		return err
 	}
-	name := filepath.Join(p.dir, paper.File)
+	name := filepath.Join(p.dir, electrode.File)
 	file, err := os.Create(name)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	if err := paper.WriteHeader(file); err != nil {
+	if err := electrode.WriteHeader(file); err != nil {
 		return err
 	}
 	empty, _ := file.Seek(0, io.SeekCurrent)
@@ -129,9 +129,9 @@ func (p *paperRun) measure(ctx context.Context, file *os.File) (err error) {
 		return err
 	}
 	p.cfg.Owned, p.cfg.Offload, p.cfg.BatchCommands, p.plan.Lab = true, offload.On, 1, p.cfg.Name
-	clusters := paper.Clusters()
+	clusters := electrode.Clusters()
 	if p.defaults {
-		clusters = []paper.Cluster{paper.DefaultCluster()}
+		clusters = []electrode.Cluster{electrode.DefaultCluster()}
 		p.cfg.BatchCommands, p.cfg.Durability, p.cfg.Encryption = 0, server.Async, wire.EncryptionRequired
 		var data string
 		if data, err = os.MkdirTemp(p.dir, "data-"); err != nil {
@@ -156,13 +156,13 @@ func (p *paperRun) measure(ctx context.Context, file *os.File) (err error) {
 }
 
 // setting describes a measurement that begins now.
-func setting(ctx context.Context, program string) (paper.Setting, error) {
+func setting(ctx context.Context, program string) (electrode.Setting, error) {
 	machine, err := torture.Machine()
 	if err != nil {
-		return paper.Setting{}, err
+		return electrode.Setting{}, err
 	}
 	version, err := torture.Version(ctx, program)
-	return paper.Setting{Date: time.Now().Format(time.DateOnly), Version: version, Machine: cpuModel() + machine}, err
+	return electrode.Setting{Date: time.Now().Format(time.DateOnly), Version: version, Machine: cpuModel() + machine}, err
 }
 
 // cpuModel returns the name of the CPU and a comma, or nothing where the kernel does not tell it.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/bench/lab/scale"
+	"github.com/anodekv/anode/bench/netns"
+	"github.com/anodekv/anode/bench/scale"
 )
 
 // The limits of a lab.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/bench/lab/scale"
+	"github.com/anodekv/anode/bench/scale"
 )
 
 func TestScaleRefuses(t *testing.T) {

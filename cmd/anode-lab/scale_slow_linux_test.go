@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/bench/lab/scale"
+	"github.com/anodekv/anode/bench/netns"
+	"github.com/anodekv/anode/bench/scale"
 )
 
 // A measurement that is interrupted in its second round reports and draws the first, and leaves

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/anodekv/anode/bench/lab/sim"
+	"github.com/anodekv/anode/bench/sim"
 )
 
 // shrinkRuns limits the runs of --shrink to a minute or two.

@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/anodekv/anode/bench/lab/sim"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/bench/sim"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // garbagePercent makes the collector run less often. A run holds a few megabytes and creates much

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/anodekv/anode/bench/lab/sim"
+	"github.com/anodekv/anode/bench/sim"
 )
 
 // played has some seeds, the first of which is 5, played by a stand-in for the simulator, of which

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anodekv/anode/bench/sizing"
 	"github.com/anodekv/anode/bench/workload"
-	"github.com/anodekv/anode/internal/bench/sizing"
 )
 
 func sizingCommand() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/anodekv/anode/internal/bench/sizing"
+	"github.com/anodekv/anode/bench/sizing"
 )
 
 // A tiny measurement has all 13 figures of anode and 6 of Redis, and leaves no files.

@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/anodekv/anode/bench/launch"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (

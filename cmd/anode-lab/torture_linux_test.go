@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/bench/lab/netns"
-	"github.com/anodekv/anode/bench/lab/torture"
+	"github.com/anodekv/anode/bench/netns"
+	"github.com/anodekv/anode/bench/torture"
 )
 
 // Two short runs write a line each, and a page about both that says what they did not come to.

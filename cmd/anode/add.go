@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/parse"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -25,7 +25,7 @@ without conflicts. Write "--" before a negative number.` + recordHelp + fmt.Spri
   anode add -- stock -5`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			delta, err := input.Int(args[1])
+			delta, err := parse.Int(args[1])
 			if err != nil {
 				return fmt.Errorf("%q is not an integer of 64 bits: %w", args[1], err)
 			}

@@ -14,8 +14,8 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
 )
 

@@ -18,11 +18,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/shard/backupage"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/shard/backupage"
 	"github.com/anodekv/anode/shard/server"
 )
 
@@ -219,7 +219,7 @@ func (r *backupRun) timestamp(ctx context.Context) (time.Time, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.reach.Timeout)
 	defer cancel()
-	s, err := r.db.Snapshot(link.Brief(ctx))
+	s, err := r.db.Snapshot(private.Brief(ctx))
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/internal/shard/backupage"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/shard/backupage"
 	"github.com/anodekv/anode/txn/topology"
 )
 

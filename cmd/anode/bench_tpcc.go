@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/bench/runner"
+	"github.com/anodekv/anode/bench/tpcc"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/bench/tpcc"
 )
 
 const (

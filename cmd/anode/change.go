@@ -16,11 +16,11 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/shard/remote"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/shard/gossip/remote"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -171,12 +171,12 @@ func (c *change) propose(ctx context.Context) (membership.State, *membership.Pro
 }
 
 // nodeNames splits the arguments that are lists of names. A stored name can look like a list.
-func nodeNames(args []string, d *directory.Metadata) (names []string) {
+func nodeNames(args []string, d *metadata.Metadata) (names []string) {
 	for _, arg := range args {
 		if _, stored := d.Node(arg); stored {
 			names = append(names, arg)
 		} else {
-			names = append(names, input.List(arg)...)
+			names = append(names, parse.List(arg)...)
 		}
 	}
 	return names
@@ -188,7 +188,7 @@ func (c *change) agree(ctx context.Context, shown *membership.Proposal) (members
 		return membership.State{}, nil, err
 	}
 	s, p, err := c.propose(ctx)
-	if err == nil && (p.Plan.ID != shown.Plan.ID || !membership.SameSlots(&p.Plan, &shown.Plan) || !slices.EqualFunc(p.Plan.Members, shown.Plan.Members, directory.SameMembers)) {
+	if err == nil && (p.Plan.ID != shown.Plan.ID || !membership.SameSlots(&p.Plan, &shown.Plan) || !slices.EqualFunc(p.Plan.Members, shown.Plan.Members, metadata.SameMembers)) {
 		err = errors.New("the cluster has changed since the plan was shown; nothing was changed\nHint: repeat the command")
 	}
 	return s, p, err
@@ -217,7 +217,7 @@ func confirm(ctx context.Context) error {
 }
 
 // publish gives the nodes a directory with a plan that replaces its own.
-func (c *change) publish(ctx context.Context, read *directory.Metadata, plan directory.Plan) (*directory.Metadata, error) {
+func (c *change) publish(ctx context.Context, read *metadata.Metadata, plan metadata.Plan) (*metadata.Metadata, error) {
 	s, err := c.cluster.remote.ReplacePlan(ctx, c.cluster.timeout, read, plan)
 	switch {
 	case errors.Is(err, remote.ErrUnconfirmed):
@@ -233,7 +233,7 @@ func (c *change) publish(ctx context.Context, read *directory.Metadata, plan dir
 // overtaken reports whether a command that ran at the same time has won against a published plan.
 // That takes a command or nodes of a version without ballots. A command that follows its plan finds
 // it out anyway.
-func (c *change) overtaken(ctx context.Context, own directory.Plan) bool {
+func (c *change) overtaken(ctx context.Context, own metadata.Plan) bool {
 	if !c.unwatch && c.request.Action != membership.Undrain || !wait.Sleep(ctx, lookEvery) {
 		return false
 	}
@@ -284,7 +284,7 @@ func (c *change) follow(ctx context.Context, p *membership.Proposal) (membership
 
 // remove takes drained nodes out of the cluster. The plan forgets them, so that a new node with
 // such a name is not drained.
-func (c *change) remove(ctx context.Context, read *directory.Metadata, names []string) error {
+func (c *change) remove(ctx context.Context, read *metadata.Metadata, names []string) error {
 	next, plan := read.Clone(), read.Plan
 	for _, name := range names {
 		n, _ := next.Node(name)

@@ -13,9 +13,9 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/shard/remote"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/shard/gossip/remote"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 // clusterLink reads the directory and the status of a cluster, and publishes facts.
@@ -25,7 +25,7 @@ type clusterLink struct {
 	timeout time.Duration
 	// known has all facts that were read or published. A later answer may come from a node that
 	// lags.
-	known *directory.Metadata
+	known *metadata.Metadata
 }
 
 func openLink(ctx context.Context, cmd *cobra.Command) (*clusterLink, error) {
@@ -67,7 +67,7 @@ func (l *clusterLink) look(ctx context.Context) (membership.State, error) {
 }
 
 // read asks the nodes, and returns all facts that are known then.
-func (l *clusterLink) read(ctx context.Context) (*directory.Metadata, error) {
+func (l *clusterLink) read(ctx context.Context) (*metadata.Metadata, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
 	s, err := l.remote.Read(ctx)
@@ -78,7 +78,7 @@ func (l *clusterLink) read(ctx context.Context) (*directory.Metadata, error) {
 }
 
 // learn adds the answers of the nodes to the known facts, and returns these.
-func (l *clusterLink) learn(s *remote.State) *directory.Metadata {
+func (l *clusterLink) learn(s *remote.State) *metadata.Metadata {
 	if l.known != nil {
 		s.Metadata.Merge(l.known)
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/printable"
 )
 
 // progressEvery is how often the progress is printed where no bar can be drawn, unless a shard

@@ -11,10 +11,10 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
-	"github.com/anodekv/anode/internal/shard/remote"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/shard/gossip/remote"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/offload"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 // The nodes have accepted the plan of a command that does not wait for it. Then they get the plan
@@ -24,13 +24,13 @@ func TestCommandThatLosesToAnotherSaysSo(t *testing.T) {
 	noWait := change{request: membership.Request{Action: membership.Cancel}, unwatch: true}
 	for name, c := range map[string]struct {
 		command change
-		rival   directory.Plan // the command's plan has the counter 2, and a random ID
+		rival   metadata.Plan // the command's plan has the counter 2, and a random ID
 		want    error
 	}{
-		"undrain loses":      {undrain, directory.Plan{Counter: 2, ID: math.MaxUint64}, errReplaced},
-		"no-wait loses":      {noWait, directory.Plan{Counter: 2, ID: math.MaxUint64}, errReplaced},
-		"it wins":            {noWait, directory.Plan{Counter: 2}, nil},
-		"the other is later": {noWait, directory.Plan{Counter: 3}, nil},
+		"undrain loses":      {undrain, metadata.Plan{Counter: 2, ID: math.MaxUint64}, errReplaced},
+		"no-wait loses":      {noWait, metadata.Plan{Counter: 2, ID: math.MaxUint64}, errReplaced},
+		"it wins":            {noWait, metadata.Plan{Counter: 2}, nil},
+		"the other is later": {noWait, metadata.Plan{Counter: 3}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -46,7 +46,7 @@ func TestCommandThatLosesToAnotherSaysSo(t *testing.T) {
 
 // contestedLink returns a link to one node, which the first plan drains. The link resolves its
 // server before each question. Once it has published a plan, the rival is published at that moment.
-func contestedLink(ctx context.Context, t *testing.T, rival directory.Plan) *clusterLink {
+func contestedLink(ctx context.Context, t *testing.T, rival metadata.Plan) *clusterLink {
 	cluster, err := local.Start(ctx, local.Config{Nodes: 1, Shards: 1, Open: true, Offload: offload.Off})
 	if err != nil {
 		t.Fatal(err)
@@ -57,14 +57,14 @@ func contestedLink(ctx context.Context, t *testing.T, rival directory.Plan) *clu
 	if err != nil {
 		t.Fatal(err)
 	}
-	publish := func(p directory.Plan) {
+	publish := func(p metadata.Plan) {
 		d := first.Metadata.Clone()
 		d.AddPlan(p)
 		if _, err := other.Publish(ctx, &d); err != nil {
 			t.Error(err)
 		}
 	}
-	publish(directory.Plan{Counter: 1, ID: 1, Drained: []string{"node1"}})
+	publish(metadata.Plan{Counter: 1, ID: 1, Drained: []string{"node1"}})
 
 	link := &clusterLink{timeout: time.Minute}
 	if link.monitor, err = client.OpenMonitor(ctx, client.Config{Servers: cluster.Servers()}); err != nil {

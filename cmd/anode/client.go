@@ -17,12 +17,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/setup"
-	"github.com/anodekv/anode/internal/access/keyfile"
-	"github.com/anodekv/anode/internal/access/login"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/client/link"
+	"github.com/anodekv/anode/internal/auth/keyfile"
+	"github.com/anodekv/anode/internal/auth/login"
+	"github.com/anodekv/anode/internal/parse"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -72,7 +72,7 @@ func isInstalled() bool {
 // its variable tells the command whom to ask. The default addresses do not count then, because any
 // user can listen there.
 func usesInstalled(cmd *cobra.Command, flag, variable string) bool {
-	if cmd.Flag("config").Value.String() != "" || cmd.Flags().Changed("config") || cmd.Flags().Changed(flag) || input.Word(os.Getenv(variable)) != "" {
+	if cmd.Flag("config").Value.String() != "" || cmd.Flags().Changed("config") || cmd.Flags().Changed(flag) || parse.Word(os.Getenv(variable)) != "" {
 		return false
 	}
 	return isInstalled()
@@ -211,7 +211,7 @@ func notConnected(c *config.Client, err error) error {
 	if errors.Is(err, client.ErrDenied) {
 		return fmt.Errorf("cannot log in at %s: %w", servers, err)
 	}
-	if errors.Is(err, link.ErrNotBootstrapped) { // a node has answered, so address and key are right
+	if errors.Is(err, private.ErrNotBootstrapped) { // a node has answered, so address and key are right
 		return fmt.Errorf("cannot connect to %s within %v: %w", servers, c.Timeout, err)
 	}
 	hint := "if the cluster has keys, set --key-file"

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/logqueue"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/printable"
 )
 
 // flushWait is how long a process that ends waits for its last lines.

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/bench/launch"
 )
 
 // fullPipe returns a pipe to which every write blocks.

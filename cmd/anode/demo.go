@@ -14,8 +14,8 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/demo"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/printable"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/offload"
@@ -81,7 +81,7 @@ Exit codes:
 			// offloads.
 			log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))
 			if l.Listen != "" {
-				if l.KeyFile, err = input.Path(l.KeyFile); err != nil {
+				if l.KeyFile, err = parse.Path(l.KeyFile); err != nil {
 					return fmt.Errorf("--key-file: %w", err)
 				}
 				if isInstalled() && !cmd.Flags().Changed("admin") {
@@ -143,7 +143,7 @@ func serveDemo(ctx context.Context, cmd *cobra.Command, l *demo.Listener, at dem
 	}
 	var redis net.Listener
 	var r config.Redis
-	if flag := cmd.Flag("redis"); !input.Off(flag.Value.String()) {
+	if flag := cmd.Flag("redis"); !parse.Off(flag.Value.String()) {
 		switch redis, r, err = openRedis(ctx, "--redis", flag.Value.String(), c); {
 		case err == nil:
 			defer redis.Close()

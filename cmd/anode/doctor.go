@@ -10,7 +10,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/doctor"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/printable"
 )
 
 func doctorCommand() *cobra.Command {

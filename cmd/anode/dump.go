@@ -16,8 +16,8 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/cmd/anode/internal/spool"
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/printable"
 )
 
 const dumpHelp = `Save all keys and values to a new file. Without FILE, or if it is "-", the dump
@@ -82,7 +82,7 @@ func dumpCommand() *cobra.Command {
 			if os.Getenv("GOGC") == "" && len(args) == 1 { // all data passes through a heap of a few megabytes
 				defer debug.SetGCPercent(debug.SetGCPercent(1600))
 			}
-			var table *rights.Table
+			var table *perm.Table
 			if users {
 				if table, err = usersToDump(cmd, incomplete); err != nil {
 					return err
@@ -112,7 +112,7 @@ func dumpCommand() *cobra.Command {
 	return cmd
 }
 
-func usersToDump(cmd *cobra.Command, incomplete bool) (table *rights.Table, err error) {
+func usersToDump(cmd *cobra.Command, incomplete bool) (table *perm.Table, err error) {
 	err = withUsers(cmd, func(l *userLink) error {
 		table = &l.table
 		if incomplete {

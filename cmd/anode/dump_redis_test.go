@@ -12,8 +12,8 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
-	"github.com/anodekv/anode/client/redis"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
+	"github.com/anodekv/anode/redis"
 )
 
 // redisSession starts a cluster with a Redis server. do checks a command whose reply is one line.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
+	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
-	"github.com/anodekv/anode/internal/client/link"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -246,7 +246,7 @@ func TestAKilledRestoreLeavesTheShardsClosed(t *testing.T) {
 		db, err := client.Open(t.Context(), cluster.Config())
 		succeeds(t, err)
 		defer db.Close()
-		succeeds(t, link.Client(db).SetGate(t.Context(), number, true))
+		succeeds(t, private.Client(db).SetGate(t.Context(), number, true))
 	}
 	kill(1)
 	await(t, "the status says what to do", func() bool {

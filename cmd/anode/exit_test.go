@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/auth/perm"
 )
 
 // An error has its exit code however it is wrapped. The message begins with the name of the
@@ -25,7 +25,7 @@ func TestExitCodes(t *testing.T) {
 		{errors.New("any"), 1, "any"},
 		{errNo{errors.New("not found")}, 2, "not found"},
 		{explain(fmt.Errorf("statement 1: %w", errNo{errors.New("differs")}), time.Second), 2, "differs"},
-		{explain(fmt.Errorf("%w: %s", client.ErrDenied, (&rights.Record{Revoked: true}).Denial("watch all keys ")), time.Second), 1, "ask an admin for a new credential"},
+		{explain(fmt.Errorf("%w: %s", client.ErrDenied, (&perm.Record{Revoked: true}).Denial("watch all keys ")), time.Second), 1, "ask an admin for a new credential"},
 		{explain(unknown, time.Second), 3, "outcome unknown"},
 		{explain(unknown, time.Second), 3, "the change may have been made"},
 		{explain(fmt.Errorf("statement 1: %w", unknown), time.Second), 3, "outcome unknown"},

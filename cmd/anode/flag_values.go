@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/parse"
 )
 
 var (
@@ -66,18 +66,18 @@ func (v checkedValue) Set(text string) error {
 func (v checkedValue) plain(text string) (string, error) {
 	switch kind := v.Type(); {
 	case kind == "duration":
-		return printed(input.Duration(text))
+		return printed(parse.Duration(text))
 	case kind == "bool":
-		return printed(input.Bool(text))
+		return printed(parse.Bool(text))
 	case kind == "int" && strings.HasSuffix(v.flag.Name, "-bytes"):
-		return printed(input.Size(text))
+		return printed(parse.Size(text))
 	case strings.HasPrefix(kind, "int"):
-		return printed(input.Int(text))
+		return printed(parse.Int(text))
 	case strings.HasPrefix(kind, "uint"):
-		return printed(input.Uint(text))
-	case kind == "stringSlice" && len(input.List(text)) > 0:
-		return strings.Join(input.List(text), ","), nil
-	case kind == "stringSlice", slices.Contains(neverEmpty, v.flag.Name) && input.Word(text) == "":
+		return printed(parse.Uint(text))
+	case kind == "stringSlice" && len(parse.List(text)) > 0:
+		return strings.Join(parse.List(text), ","), nil
+	case kind == "stringSlice", slices.Contains(neverEmpty, v.flag.Name) && parse.Word(text) == "":
 		return "", errEmptyFlag
 	}
 	return text, nil

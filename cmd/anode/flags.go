@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/printable"
 )
 
 // choice is the value of a flag that accepts one of a few words.
@@ -25,7 +25,7 @@ func (c *choice) String() string { return *c.value }
 func (c *choice) Type() string { return strings.Join(c.allowed, "|") }
 
 func (c *choice) Set(text string) error {
-	word, err := input.Choice(text, c.allowed...)
+	word, err := parse.Choice(text, c.allowed...)
 	if err == nil {
 		*c.value = word
 	}
@@ -38,7 +38,7 @@ func choiceArgument(cmd *cobra.Command, args []string) error {
 	if err := cobra.ExactArgs(1)(cmd, args); err != nil {
 		return err
 	}
-	if word, err := input.Choice(args[0], cmd.ValidArgs...); err == nil {
+	if word, err := parse.Choice(args[0], cmd.ValidArgs...); err == nil {
 		args[0] = word
 	}
 	return cobra.OnlyValidArgs(cmd, args)
@@ -52,7 +52,7 @@ func (l *serverList) Type() string { return "string" }
 func (l *serverList) String() string { return strings.Join(*l, ",") }
 
 func (l *serverList) Set(text string) error {
-	servers := input.List(text)
+	servers := parse.List(text)
 	if *l = append(*l, servers...); len(servers) == 0 {
 		return errEmptyFlag
 	}
@@ -68,7 +68,7 @@ func pathArgument(text string) (string, error) {
 	if text[0] != '~' && text[0] != '$' {
 		return text, nil
 	}
-	path, err := input.Path(text)
+	path, err := parse.Path(text)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", text, err)
 	}

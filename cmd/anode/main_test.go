@@ -20,8 +20,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/test/launch"
-	"github.com/anodekv/anode/internal/test/stall"
+	"github.com/anodekv/anode/bench/launch"
+	"github.com/anodekv/anode/internal/testutil/stall"
 )
 
 // binary is the path of the command under test.

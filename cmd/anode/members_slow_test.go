@@ -19,9 +19,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/anodekv/anode/bench/launch"
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/test/launch"
 )
 
 // fleet is a cluster whose nodes come and go. Machine i has the base port 7000 + 100 i.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/parse"
 )
 
 func nodeCommand() *cobra.Command {
@@ -82,7 +82,7 @@ func nodeChangeCommand(action membership.Action, short, long string) *cobra.Comm
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for _, arg := range args {
-				if len(input.List(arg)) == 0 {
+				if len(parse.List(arg)) == 0 {
 					return fmt.Errorf("%q is not the name of a node: 'anode node list' shows them", arg)
 				}
 			}

@@ -23,10 +23,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/bench/launch"
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/server"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/internal/client/link"
 )
 
 // prefixFlag is --prefix. Alone it says that an argument is a prefix. It also takes one after "=".
@@ -54,7 +54,7 @@ func deletePrefixes(ctx context.Context, cmd *cobra.Command, db *client.Client, 
 	total := 0
 	for _, prefix := range prefixes {
 		before := total
-		err := link.Client(db).DeleteInSteps(ctx, prefix, timeout, func(keys int) {
+		err := private.Client(db).DeleteInSteps(ctx, prefix, timeout, func(keys int) {
 			total += keys
 			fmt.Fprintf(progressWriter(), "%d keys\r", total)
 		})

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/printable"
 )
 
 // record is one line of output: a key and what a command found or did.

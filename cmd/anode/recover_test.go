@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/bench/launch"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/test/launch"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
 )

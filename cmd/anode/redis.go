@@ -14,11 +14,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/redis"
 	"github.com/anodekv/anode/cmd/anode/internal/certificate"
 	"github.com/anodekv/anode/cmd/anode/internal/child"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/redis"
 	"github.com/anodekv/anode/shard/server"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/parse"
 )
 
 const restoreHelp = `Restore the keys of a dump into an empty cluster. The cluster may have another
@@ -327,7 +327,7 @@ func parseTime(text string) (t time.Time, err error) {
 	if text == "" {
 		return t, nil
 	}
-	if t, err = input.Time(text, time.Local); err != nil {
+	if t, err = parse.Time(text, time.Local); err != nil {
 		return t, fmt.Errorf("--at is %q: %w", text, err)
 	}
 	return t, nil

@@ -7,13 +7,13 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
 	"github.com/anodekv/anode/cmd/anode/internal/useradmin"
-	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/auth/perm"
 )
 
 // checkUsers fails before the first write if the users of a copy cannot be restored.
 func (r *restoreRun) checkUsers(h *dump.Head) error {
 	if r.users {
-		return r.withLacking(h, func(*userLink, []rights.Record) error { return nil })
+		return r.withLacking(h, func(*userLink, []perm.Record) error { return nil })
 	}
 	if len(h.Users) > 0 && !r.oneShard() {
 		fmt.Fprintln(os.Stderr, "the users are left out; to add them, repeat the command with --resume --users before clients write")
@@ -24,7 +24,7 @@ func (r *restoreRun) checkUsers(h *dump.Head) error {
 // restoreUsers gives the cluster the users of a copy. It returns how many of their credentials are
 // valid then.
 func (r *restoreRun) restoreUsers(h *dump.Head) (valid int, err error) {
-	err = r.withLacking(h, func(l *userLink, lacking []rights.Record) error {
+	err = r.withLacking(h, func(l *userLink, lacking []perm.Record) error {
 		now := l.table.Merge(lacking...)
 		for i := range h.Users {
 			if now.Get(h.Users[i].ID).Valid() {
@@ -44,8 +44,8 @@ func (r *restoreRun) restoreUsers(h *dump.Head) (valid int, err error) {
 }
 
 // withLacking calls fn with the records that the cluster lacks, if the copy has any users.
-func (r *restoreRun) withLacking(h *dump.Head, fn func(*userLink, []rights.Record) error) error {
-	var records []rights.Record
+func (r *restoreRun) withLacking(h *dump.Head, fn func(*userLink, []perm.Record) error) error {
+	var records []perm.Record
 	for i := range h.Users {
 		records = append(records, h.Users[i].Record())
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/shard/status"
 )

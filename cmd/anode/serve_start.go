@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/systemd"
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/server"
 )
 

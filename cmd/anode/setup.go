@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/setup"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/printable"
 )
 
 func setupCommand() *cobra.Command {
@@ -40,7 +40,7 @@ Exit codes:
   anode setup --join 10.0.0.1:7000 --node n4`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			host.Hosts = input.List(strings.Join(host.Hosts, ","))
+			host.Hosts = parse.List(strings.Join(host.Hosts, ","))
 			if !cmd.Flags().Changed("shards") {
 				host.Shards = host.DefaultShards(setup.Dir)
 			}

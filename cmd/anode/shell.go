@@ -17,7 +17,7 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/parse"
 )
 
 func shellCommand() *cobra.Command {
@@ -125,7 +125,7 @@ func (s *shell) limited() (context.Context, context.CancelFunc) {
 // runAll runs the commands of a file or pipe until one fails.
 func (s *shell) runAll(in io.Reader) error {
 	defer collectEarly()()
-	lines := bufio.NewReader(input.NewTextReader(in))
+	lines := bufio.NewReader(parse.NewTextReader(in))
 	for number := 1; ; number++ {
 		line, err := nextLine(lines)
 		if errors.Is(err, io.EOF) {

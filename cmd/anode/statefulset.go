@@ -15,10 +15,10 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/membership"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/cmd/anode/internal/statefulset"
-	"github.com/anodekv/anode/internal/access/keyfile"
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/keyfile"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 const (

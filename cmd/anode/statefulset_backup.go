@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/shard/backupage"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/shard/backupage"
 )
 
 func podBackupCommand() *cobra.Command {

@@ -20,14 +20,14 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/shard/status"
-	"github.com/anodekv/anode/txn/twopc/leader"
+	"github.com/anodekv/anode/txn/leader"
 )
 
 func statusCommand() *cobra.Command {

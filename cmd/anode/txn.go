@@ -12,7 +12,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/parse"
 )
 
 // maxScript is more than the statements of the largest transaction take if every byte is escaped.
@@ -109,7 +109,7 @@ func readStatements(args []string, in io.Reader) (statement.List, error) {
 		defer collectEarly()()
 		var b strings.Builder
 		b.Grow(maxScript + 1) // it takes memory only as it is filled, and is never copied
-		n, err := io.Copy(&b, io.LimitReader(input.NewTextReader(in), maxScript+1))
+		n, err := io.Copy(&b, io.LimitReader(parse.NewTextReader(in), maxScript+1))
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("read standard input: %w", err)

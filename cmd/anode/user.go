@@ -12,8 +12,8 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/cmd/anode/internal/useradmin"
-	"github.com/anodekv/anode/internal/access/login"
-	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/auth/login"
+	"github.com/anodekv/anode/internal/auth/perm"
 )
 
 func userCommand() *cobra.Command {
@@ -62,7 +62,7 @@ func userAddCommand() *cobra.Command {
 		if err := checkPermissions(granted); err != nil {
 			return err
 		}
-		return issueCredential(cmd, args[0], func(u *useradmin.User, c *login.Credential) (rights.Record, error) { return u.Add(c, *granted) })
+		return issueCredential(cmd, args[0], func(u *useradmin.User, c *login.Credential) (perm.Record, error) { return u.Add(c, *granted) })
 	}
 	return cmd
 }
@@ -137,7 +137,7 @@ If a shard does not answer, the credentials are revoked at the other shards.` + 
 				if err != nil {
 					return fmt.Errorf("--id: %w", err)
 				}
-				plan = func(u *useradmin.User) ([]rights.Record, error) { return u.RevokeID(chosen) }
+				plan = func(u *useradmin.User) ([]perm.Record, error) { return u.RevokeID(chosen) }
 			}
 			return withUsers(cmd, func(l *userLink) error {
 				u := useradmin.Find(l.table, args[0])
@@ -216,7 +216,7 @@ newer one, and a revoked credential stays revoked.` + userExitCodes,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeFirst(cobra.ShellCompDirectiveDefault),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			var file []rights.Record
+			var file []perm.Record
 			if len(args) > 0 {
 				if file, err = readUserList(args[0]); err != nil {
 					return err
@@ -238,7 +238,7 @@ newer one, and a revoked credential stays revoked.` + userExitCodes,
 	}
 }
 
-func readUserList(name string) ([]rights.Record, error) {
+func readUserList(name string) ([]perm.Record, error) {
 	var in io.Reader = os.Stdin
 	if name != "-" {
 		path, err := pathArgument(name)
@@ -262,7 +262,7 @@ func readUserList(name string) ([]rights.Record, error) {
 }
 
 // printCredentials prints a line of JSON for each record, without its keys, or else a text.
-func printCredentials(cmd *cobra.Command, records []rights.Record, format string, args ...any) (err error) {
+func printCredentials(cmd *cobra.Command, records []perm.Record, format string, args ...any) (err error) {
 	if outputOf(cmd) != "json" {
 		return printResult(cmd, nil, format, args...)
 	}
@@ -280,10 +280,10 @@ func userArgument(cmd *cobra.Command, args []string) error {
 		}
 		return err
 	}
-	if args[0] == rights.DefaultUser {
+	if args[0] == perm.DefaultUser {
 		return errors.New(`the user "default" is the holder of the client key, and may do everything: only a change of the key file changes it`)
 	}
-	return rights.CheckName(args[0])
+	return perm.CheckName(args[0])
 }
 
 // prefixList is the value of a flag that adds one prefix with each use. Prefixes are taken as they
@@ -304,8 +304,8 @@ func (l *prefixList) Set(text string) error {
 	return nil
 }
 
-func permissionFlags(cmd *cobra.Command) *rights.Permissions {
-	granted := new(rights.Permissions)
+func permissionFlags(cmd *cobra.Command) *perm.Permissions {
+	granted := new(perm.Permissions)
 	cmd.Flags().Var((*prefixList)(&granted.Read), "read", "allow to read the keys with this prefix")
 	cmd.Flags().Var((*prefixList)(&granted.Write), "write", "allow to read and write the keys with this prefix")
 	cmd.Flags().BoolVar(&granted.Admin, "admin", false, "allow everything")
@@ -313,7 +313,7 @@ func permissionFlags(cmd *cobra.Command) *rights.Permissions {
 }
 
 // checkPermissions refuses permissions that cannot be meant, and warns of prefixes that may not be.
-func checkPermissions(r *rights.Permissions) error {
+func checkPermissions(r *perm.Permissions) error {
 	prefixes := slices.Concat(r.Read, r.Write)
 	switch {
 	case r.Admin && len(prefixes) > 0:

@@ -10,11 +10,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/private/users"
 	"github.com/anodekv/anode/cmd/anode/internal/useradmin"
-	"github.com/anodekv/anode/internal/access/login"
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/client/users"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/login"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // userLink has read the user records of a cluster, and writes some.
@@ -23,7 +23,7 @@ type userLink struct {
 	db      *client.Client
 	timeout time.Duration
 	own     wire.CredentialID // of the command's key
-	table   rights.Table
+	table   perm.Table
 	// unread names the shards whose records the table lacks. It is nil if all have answered.
 	unread error
 }
@@ -81,7 +81,7 @@ func explainUsers(err error) error {
 type errPartial struct{ error }
 
 // Read returns the records of all shards, after the command has written its own.
-func (l *userLink) Read() (rights.Table, error) {
+func (l *userLink) Read() (perm.Table, error) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.timeout)
 	defer cancel()
 	table, err := users.Read(ctx, l.db)
@@ -92,7 +92,7 @@ func (l *userLink) Read() (rights.Table, error) {
 }
 
 // Write gives all shards the records, and those that they lack.
-func (l *userLink) Write(records ...rights.Record) error {
+func (l *userLink) Write(records ...perm.Record) error {
 	for i := range records {
 		// Shards that have the record already would deny the rest of the command.
 		if r := &records[i]; r.ID == l.own && !r.IsAdmin() {
@@ -112,7 +112,7 @@ func (l *userLink) Write(records ...rights.Record) error {
 }
 
 // issueCredential makes a new credential, whose record comes from plan.
-func issueCredential(cmd *cobra.Command, name string, plan func(*useradmin.User, *login.Credential) (rights.Record, error)) (err error) {
+func issueCredential(cmd *cobra.Command, name string, plan func(*useradmin.User, *login.Credential) (perm.Record, error)) (err error) {
 	path := name + ".key"
 	if out := cmd.Flag("out"); out.Value.String() == "-" {
 		return errors.New("--out needs a file, so that the credential survives an interruption")

@@ -15,8 +15,8 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/spool"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/printable"
 )
 
 // watchFlags are the flags of `anode watch`.
@@ -59,7 +59,7 @@ Exit codes:
 			if w.limit < 0 {
 				return fmt.Errorf("--limit is %d: it must not be negative", w.limit)
 			}
-			if w.opts.After, err = client.ParseStamp(input.Word(w.after)); err != nil {
+			if w.opts.After, err = client.ParseStamp(parse.Word(w.after)); err != nil {
 				return fmt.Errorf("--after is %q: it must be a stamp that 'anode watch' has printed", w.after)
 			}
 			if cmd.Flags().Changed("after") && w.opts.After.IsZero() {

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Undated is the time of a merged proposal if too few voters know when they have recorded it.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Limits of a record. A vote contains the whole record.

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/access/audit"
+	"github.com/anodekv/anode/internal/auth/audit"
 )
 
 // DefaultAddr is the default address of the admin endpoint, for a node that has its machine for

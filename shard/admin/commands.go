@@ -11,8 +11,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/anodekv/anode/internal/access/audit"
-	"github.com/anodekv/anode/internal/base/adminsock"
+	"github.com/anodekv/anode/internal/adminsock"
+	"github.com/anodekv/anode/internal/auth/audit"
 )
 
 // use says who may use a route.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/base/adminsock"
+	"github.com/anodekv/anode/internal/adminsock"
 )
 
 // atThePort says for each route whether a port that only reads serves it.

@@ -14,10 +14,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn/twopc/leader"
+	"github.com/anodekv/anode/txn/leader"
 )
 
 // metrics is the handler of /metrics. It asks the replicas at every request, so that metrics cost

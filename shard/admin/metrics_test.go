@@ -11,8 +11,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"github.com/anodekv/anode/shard/offload"
+	"github.com/anodekv/anode/txn/leader"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
 // busy is a node with two replicas. One has a value for each metric, and the other does not answer.

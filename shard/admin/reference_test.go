@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/anodekv/anode/internal/test/page"
+	"github.com/anodekv/anode/internal/testutil/page"
 )
 
 // docs/metrics.md lists every metric. TestMetricsFollowTheConventions checks that busy has all.

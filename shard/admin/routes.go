@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/adminsock"
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/adminsock"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // route is one path of the endpoint.

@@ -4,14 +4,14 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/leader"
 	"github.com/anodekv/anode/txn/mvcc"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
 // NodeStatus is the answer of /status.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"sort"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // startsOfSegment is about how many places of a segment an index has.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // catchUp reads the chosen entries after an op from the archive. It returns how far it gets.

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/fsync"
-	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/opendir"
 )
 
 // Backup copies the journal of a replica into another directory while the replica writes it. On the

@@ -8,7 +8,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/fsync"
 )
 
 // syncBytes is how much of a copy is synced at a time. A sync of the log can have to wait for it.

@@ -6,8 +6,8 @@ import (
 	"os"
 	"testing"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // lastSegment returns the path of the newest segment, and its content.

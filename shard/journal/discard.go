@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/fsync"
 )
 
 // leftSuffix ends the name of a journal's directory between [Discard] and [Sweep].

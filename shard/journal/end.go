@@ -5,7 +5,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // End says how far the files of a journal's backup go, whether or not a replay gets there.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // propose writes an entry with a time and a random command in a write of its own.

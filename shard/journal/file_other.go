@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/opendir"
 )
 
 func openDirect(dir *opendir.Dir, name string, flag int) (*os.File, error) {

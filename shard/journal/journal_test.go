@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // modes runs a test with a shared ring and without one.

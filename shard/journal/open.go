@@ -10,8 +10,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/anodekv/anode/internal/base/fsync"
-	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/opendir"
 	"github.com/anodekv/anode/paxos"
 )
 

@@ -5,8 +5,8 @@ import (
 	"os"
 	"testing"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // A process ends before the snapshot that has replaced its state is in a checkpoint. The next one

@@ -6,9 +6,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/ir"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // pinnedNumber identifies the memory of the kernel in these tests.

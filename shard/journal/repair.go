@@ -10,7 +10,7 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 
-	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/opendir"
 )
 
 // Somebody can remove the files of a journal while the replica runs. Writes to open files still

@@ -7,9 +7,9 @@ import (
 	"io"
 	"slices"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/paxos/ir"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // Loader is the state machine that [Open] fills.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // A process is killed at many points. With a shared ring, everything is found that was appended.

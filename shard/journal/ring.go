@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/parse"
 )
 
 // ring is the memory that holds the newest part of the stream. The byte at position p is at p
@@ -111,7 +111,7 @@ func (r *ring) start(journal, position uint64) {
 
 // readRing reads the ring that an earlier process left. It has at most size or the default size.
 func readRing(path string, size int) (*ring, error) {
-	b, err := input.ReadFile(path, block+max(size, defaultRing))
+	b, err := parse.ReadFile(path, block+max(size, defaultRing))
 	if err != nil {
 		return nil, err
 	}

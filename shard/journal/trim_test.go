@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 func TestATrimmedJournalHasNoOldRecords(t *testing.T) {

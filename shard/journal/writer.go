@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // Stats describes a journal.

@@ -3,8 +3,8 @@ package local
 import (
 	"sync"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/topology"
 )

@@ -16,9 +16,9 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/anodekv/anode/internal/base/adminsock"
-	"github.com/anodekv/anode/internal/base/opendir"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/adminsock"
+	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/shard/remote"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/shard/gossip/remote"
+	"github.com/anodekv/anode/txn/metadata"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 // lookEvery is how often [Cluster.Rebalance] asks for the progress.
@@ -37,14 +37,14 @@ func (c *Cluster) AddNode(ctx context.Context) (int, error) {
 // ends before, the nodes go on, and another call waits again.
 func (c *Cluster) Rebalance(ctx context.Context, shards int) error {
 	nodes := remote.Cluster{Servers: c.Servers(), Keys: c.keys()}
-	w := directory.Wish{Shards: shards, Even: true}
+	w := metadata.Wish{Shards: shards, Even: true}
 	for i, n := range c.Topology.Nodes {
 		if c.nodes[i] == nil {
 			w.Down = append(w.Down, n.Name)
 		}
 	}
-	d, err := await(ctx, nodes, &directory.Metadata{}, func(d *directory.Metadata) bool {
-		return len(d.Nodes) >= len(c.nodes) && !slices.ContainsFunc(d.Nodes, func(n directory.Node) bool { return n.Disk == 0 && !slices.Contains(w.Down, n.Name) })
+	d, err := await(ctx, nodes, &metadata.Metadata{}, func(d *metadata.Metadata) bool {
+		return len(d.Nodes) >= len(c.nodes) && !slices.ContainsFunc(d.Nodes, func(n metadata.Node) bool { return n.Disk == 0 && !slices.Contains(w.Down, n.Name) })
 	})
 	if err != nil {
 		return err
@@ -63,14 +63,14 @@ func (c *Cluster) Rebalance(ctx context.Context, shards int) error {
 	if err != nil {
 		return fmt.Errorf("rebalance: %w", cmp.Or(ctx.Err(), err))
 	}
-	_, err = await(ctx, nodes, &stored.Metadata, func(d *directory.Metadata) bool { return !d.Resharding() && !d.Changing() })
+	_, err = await(ctx, nodes, &stored.Metadata, func(d *metadata.Metadata) bool { return !d.Resharding() && !d.Changing() })
 	return err
 }
 
 // Slots returns the slots of the shards that have taken part in a move, when none is under way.
 func (c *Cluster) Slots(ctx context.Context) (slots.Entries, error) {
 	nodes := remote.Cluster{Servers: c.Servers(), Keys: c.keys()}
-	d, err := await(ctx, nodes, &directory.Metadata{}, func(d *directory.Metadata) bool { return !d.Resharding() })
+	d, err := await(ctx, nodes, &metadata.Metadata{}, func(d *metadata.Metadata) bool { return !d.Resharding() })
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (c *Cluster) Slots(ctx context.Context) (slots.Entries, error) {
 }
 
 // await gives the nodes some facts, and returns their directory when it meets a condition.
-func await(ctx context.Context, nodes remote.Cluster, entries *directory.Metadata, met func(*directory.Metadata) bool) (*directory.Metadata, error) {
+func await(ctx context.Context, nodes remote.Cluster, entries *metadata.Metadata, met func(*metadata.Metadata) bool) (*metadata.Metadata, error) {
 	for {
 		state, err := nodes.Publish(ctx, entries)
 		switch {

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/anodekv/anode/internal/base/hostnet"
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/hostnet"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/replica"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bpf"
-	"github.com/anodekv/anode/internal/base/hostnet"
+	"github.com/anodekv/anode/internal/hostnet"
 	"github.com/anodekv/anode/shard/replica"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"sync/atomic"
 
-	"github.com/anodekv/anode/shard/internal/process"
+	"github.com/anodekv/anode/shard/process"
 )
 
 const (

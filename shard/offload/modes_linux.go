@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bpf"
-	"github.com/anodekv/anode/internal/base/hostnet"
+	"github.com/anodekv/anode/internal/hostnet"
 )
 
 const (

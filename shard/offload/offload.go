@@ -29,7 +29,7 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/bpf"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/replica"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 
 	"github.com/anodekv/anode/bpf"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/replica"
 )
 

@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"github.com/anodekv/anode/bpf"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // CheckPins reports why the kernel cannot keep entries below a directory, or nil. It creates the

@@ -1,9 +1,9 @@
 package offload
 
 import (
-	"github.com/anodekv/anode/internal/paxos/readcache"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/readcache"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // The methods in this file are those by which a leader lets the programs answer reads.

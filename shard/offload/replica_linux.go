@@ -5,9 +5,9 @@ import (
 	"os"
 
 	"github.com/anodekv/anode/bpf"
-	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/seal"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/replica"
 )
 

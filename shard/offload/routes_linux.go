@@ -8,7 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/anodekv/anode/internal/base/hostnet"
+	"github.com/anodekv/anode/internal/hostnet"
 )
 
 // errTunnel reports that the members are reached through an interface without Ethernet headers.

@@ -4,15 +4,15 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/multipaxos"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/shard/engine"
 	"github.com/anodekv/anode/shard/replica"
 )
 
 var _ interface {
 	Expect(replica.Instant, int) bool
-} = (*multipaxos.Engine)(nil)
+} = (*engine.Engine)(nil)
 
 // announcer records how many frames its replica had read at each Ready.
 type announcer struct {

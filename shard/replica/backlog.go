@@ -3,9 +3,9 @@ package replica
 import (
 	"bytes"
 
-	"github.com/anodekv/anode/internal/paxos/pathmtu"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/transport/pathmtu"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 const (

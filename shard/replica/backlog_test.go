@@ -3,8 +3,8 @@ package replica
 import (
 	"testing"
 
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Messages of replicas overtake a backlog of requests. Those keep their order, and none is lost.

@@ -1,8 +1,8 @@
 package replica
 
 import (
-	"github.com/anodekv/anode/internal/paxos/seal"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/seal"
 )
 
 // refusing is implemented by an engine that can tell a client why it is not served.

@@ -3,7 +3,7 @@ package replica
 import (
 	"time"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // SystemClock reads the machine's clocks. The boot-time clock goes on while the machine is

@@ -5,7 +5,7 @@ package replica
 import (
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // bootTime reads the monotonic clock in nanoseconds. On these systems it is the clock that goes on

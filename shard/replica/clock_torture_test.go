@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 func TestClocksGoWrongAsToldAndNeverBack(t *testing.T) {

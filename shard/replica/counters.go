@@ -1,6 +1,6 @@
 package replica
 
-import "github.com/anodekv/anode/paxos/transport"
+import "github.com/anodekv/anode/internal/transport"
 
 // Counters counts what happened to frames at one replica. They only grow. See package admin for the
 // tags.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/anodekv/anode/internal/paxos/times"
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 var (

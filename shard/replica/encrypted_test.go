@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/seal"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/seal"
 	"github.com/anodekv/anode/shard/replica"
 )
 

@@ -1,8 +1,8 @@
 package replica
 
 import (
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // Instant is one reading of the two clocks. Protocols measure time with the boot-time clock. The

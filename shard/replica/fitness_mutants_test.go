@@ -5,7 +5,7 @@ package replica
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 func TestMutantHiddenStall(t *testing.T) {

@@ -3,9 +3,9 @@ package replica
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/fitness"
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/fitness"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 func TestOnlyALateIterationWithoutWorkIsAStall(t *testing.T) {

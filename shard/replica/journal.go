@@ -3,9 +3,9 @@ package replica
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/internal/paxos/times"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // Journal stores the log of a replica outside of the process. Its methods never wait for a disk.

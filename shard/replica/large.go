@@ -1,9 +1,9 @@
 package replica
 
 import (
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // isLarge reports whether a frame leaves at once. The large frames of a whole turn could exceed the

@@ -1,9 +1,9 @@
 package replica
 
 import (
-	"github.com/anodekv/anode/internal/paxos/fitness"
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/fitness"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // lenient is implemented by an engine that does not blame others for the time in which it has not

@@ -5,7 +5,7 @@ package replica_test
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 func TestMutantLateUnreported(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/multipaxos"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/shard/engine"
 	"github.com/anodekv/anode/shard/replica"
 )
 
@@ -14,7 +14,7 @@ type lenient interface {
 	Late(replica.Instant, wire.Duration)
 }
 
-var _ lenient = (*multipaxos.Engine)(nil)
+var _ lenient = (*engine.Engine)(nil)
 
 type punctual struct {
 	listener

@@ -7,8 +7,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // Clock reads the two clocks.

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // Named is implemented by an engine whose members can change. It is used if [Config.Name] is set.

@@ -3,8 +3,8 @@ package replica_test
 import (
 	"testing"
 
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/replica"
 )
 

@@ -3,9 +3,9 @@ package replica
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/internal/paxos/seal"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/seal"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // Offload is the part of one replica that kernel programs do. They acknowledge entries and record

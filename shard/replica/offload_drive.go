@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/times"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // drainBatch is how many entries a follower lets the kernel store before it reads them. An entry

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // Offloads are tested for as long as they are on, with frames that take the same way as entries.

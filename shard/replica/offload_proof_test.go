@@ -7,10 +7,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/times"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/paxos/times"
 	"github.com/anodekv/anode/shard/replica"
 )
 

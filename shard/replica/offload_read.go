@@ -3,8 +3,8 @@ package replica
 import (
 	"crypto/rand"
 
-	"github.com/anodekv/anode/internal/paxos/readcache"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/readcache"
 )
 
 // The offload read. The engine decides what the kernel may answer. The replica connects the two,

@@ -3,11 +3,11 @@ package replica
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/readcache"
-	"github.com/anodekv/anode/internal/paxos/seal"
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/readcache"
+	"github.com/anodekv/anode/internal/wire/seal"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // The test of the offload read. A leader makes the datagram that a client would send from the

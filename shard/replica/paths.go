@@ -1,10 +1,10 @@
 package replica
 
 import (
-	"github.com/anodekv/anode/internal/paxos/pathmtu"
-	"github.com/anodekv/anode/internal/paxos/seal"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/transport/pathmtu"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/seal"
 )
 
 const (

@@ -15,11 +15,11 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/anodekv/anode/internal/base/fsync"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/paxos/times"
+	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // The promise file consists of two blocks. Each holds a complete promise:

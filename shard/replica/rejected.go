@@ -1,8 +1,8 @@
 package replica
 
 import (
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Rejection is the reason why frames from the address of another member are rejected.

@@ -1,8 +1,8 @@
 package replica
 
 import (
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 )
 
 // acceptable checks the cluster, shard, kind and source address of a frame.

@@ -1,6 +1,6 @@
 package replica
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // clockJump is the smallest change of the wall clock, against the boot-time clock, that is
 // reported. NTP corrects much less at a time. A change of this size shows in reads of past

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/anodekv/anode/internal/paxos/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/paxos/times"
 )
 
 // A disk that fails. The engine has made a promise, and nobody may learn of it before it is on

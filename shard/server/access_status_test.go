@@ -3,7 +3,7 @@ package server
 import (
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // A Redis server takes the first answer, also from a node that has published no status yet.

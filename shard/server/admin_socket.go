@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"path/filepath"
 
-	"github.com/anodekv/anode/internal/base/adminsock"
+	"github.com/anodekv/anode/internal/adminsock"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/health"
 )
 
 // commandSocket is the socket at which a node takes commands. After [Start], only [fileWatch] uses

@@ -13,10 +13,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/base/adminsock"
-	"github.com/anodekv/anode/internal/shard/remote"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/adminsock"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/gossip/remote"
 	"github.com/anodekv/anode/shard/server"
 )
 

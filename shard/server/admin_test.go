@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/adminsock"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/adminsock"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"

@@ -3,15 +3,15 @@ package server
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/internal/access/audit"
-	"github.com/anodekv/anode/internal/access/login"
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/paxos/seal"
-	"github.com/anodekv/anode/internal/shard/gossip"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/audit"
+	"github.com/anodekv/anode/internal/auth/login"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/seal"
+	"github.com/anodekv/anode/shard/gossip"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -63,16 +63,16 @@ func refuseOldClient(question *wire.Frame) wire.Frame {
 
 // answerAdmin takes the facts of a command about nodes, and returns the directory. While encryption
 // is off, that needs the replica key: holders of the client key gain nothing by an upgrade.
-func (d *discovery) answerAdmin(from wire.Addr, question *wire.Frame, user *rights.Record) wire.Frame {
+func (d *discovery) answerAdmin(from wire.Addr, question *wire.Frame, user *perm.Record) wire.Frame {
 	reply := wire.Frame{Header: wire.Header{Kind: wire.KindMetadataReply, Op: question.Op}}
 	if !user.IsAdmin() || d.mode == wire.EncryptionOff {
 		d.node.audit.Denied(audit.Who{User: user.Name, ID: user.ID, Addr: from}, "directory", nil)
 		return reply
 	}
-	var answer *directory.News
+	var answer *metadata.News
 	var news bool
 	d.entries.use(func(c *gossip.Core) {
-		answer, news = c.Command(d.entries.now(), new(directory.ReadNews(question.Body)))
+		answer, news = c.Command(d.entries.now(), new(metadata.ReadNews(question.Body)))
 	})
 	if news {
 		d.auditCommand("user", audit.Text(user.Name), "id", user.ID.String(), "from", from.String())

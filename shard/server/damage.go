@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/participant"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // Bits can flip in memory. A replica verifies its bytes when it writes a checkpoint, sends a

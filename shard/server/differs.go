@@ -9,7 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/fsync"
 	"github.com/anodekv/anode/txn/topology"
 )
 

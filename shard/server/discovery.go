@@ -7,17 +7,17 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/access/login"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/paxos/seal"
-	"github.com/anodekv/anode/internal/shard/gossip"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/login"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/seal"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/gossip"
+	"github.com/anodekv/anode/shard/health"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 // comparedEvery is how often nodes compare their facts.
@@ -187,7 +187,7 @@ func (d *discovery) answer(in *transport.Datagram) {
 		case (f.Kind == wire.KindRecords || f.Kind == wire.KindRecordsReply) && f.Cluster == d.cluster:
 			d.exchangeRecords(in.Addr, &f)
 		case (f.Kind == wire.KindBootstrap || f.Kind == wire.KindBootstrapReply) && f.Cluster == d.cluster:
-			m := gossip.Message{Addr: in.Addr, Header: f.Header, News: new(directory.ReadNews(f.Body)), Bytes: len(f.Body)}
+			m := gossip.Message{Addr: in.Addr, Header: f.Header, News: new(metadata.ReadNews(f.Body)), Bytes: len(f.Body)}
 			d.entries.use(func(c *gossip.Core) { c.Step(d.entries.now(), now, &m) })
 		default:
 			d.counters.WrongPort++

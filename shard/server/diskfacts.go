@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/shard/backupage"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/backupage"
 )
 
 // diskFacts has all that the status needs from the data directory. One goroutine reads it there, so

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 func TestMutantsOfDisk(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/health"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/topology"
 )

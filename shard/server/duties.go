@@ -8,14 +8,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/shard/gossip"
-	"github.com/anodekv/anode/internal/shard/hosting"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/gossip"
+	"github.com/anodekv/anode/shard/hosting"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -29,11 +29,11 @@ const (
 	backupPatience = time.Minute
 )
 
-// keeper starts and deletes the replicas of a running node, as [directory.Host] says, and keeps
+// keeper starts and deletes the replicas of a running node, as [metadata.Host] says, and keeps
 // them informed. It is one goroutine.
 type keeper struct {
 	n    *Node
-	host directory.Host
+	host metadata.Host
 	// failed has the shards whose last duty has failed. Their replicas do not run.
 	failed map[topology.ID]failure
 	// loading has the results to come of the replicas that the keeper has begun to load.
@@ -48,14 +48,14 @@ type keeper struct {
 // failure is a duty that is tried again.
 type failure struct {
 	s       *hosted
-	action  directory.Action
+	action  metadata.Action
 	retryAt time.Time
 }
 
 // keepReplicas does the duties of the node until it stops.
 func (n *Node) keepReplicas(run context.Context) {
 	k := keeper{
-		n: n, host: directory.Host{Name: n.cfg.Name}, discardedAt: time.Now(), repairs: repairs{},
+		n: n, host: metadata.Host{Name: n.cfg.Name}, discardedAt: time.Now(), repairs: repairs{},
 		failed: map[topology.ID]failure{}, loading: map[topology.ID]<-chan error{},
 	}
 	for run.Err() == nil {
@@ -69,7 +69,7 @@ func (n *Node) keepReplicas(run context.Context) {
 		k.collectLoads()
 		ended, repairing := k.repairs.step(run, n)
 		for _, id := range append(ended, k.endReloading()...) {
-			k.failed[id] = failure{action: directory.Run}
+			k.failed[id] = failure{action: metadata.Run}
 		}
 		now := n.cfg.Clock.Now().Now
 		held := k.addFailed(k.tellAll(run, now, v))
@@ -101,7 +101,7 @@ func (k *keeper) findStopped(v *gossip.View) {
 	k.shards = len(v.Metadata.Shards)
 	for id := topology.ID(known); v.Metadata.Resharded() && int(id) < k.shards; id++ {
 		if k.n.hosted.find(id) == nil && k.n.keeps(id) {
-			k.failed[id] = failure{action: directory.Run}
+			k.failed[id] = failure{action: metadata.Run}
 		}
 	}
 }
@@ -122,19 +122,19 @@ func (k *keeper) sweep() {
 
 // tellAll brings the replicas up to date, and describes them. One that hangs does not delay the
 // others for long.
-func (k *keeper) tellAll(run context.Context, now wire.Time, v *gossip.View) []directory.Held {
+func (k *keeper) tellAll(run context.Context, now wire.Time, v *gossip.View) []metadata.Held {
 	ctx, cancel := context.WithTimeout(run, dutiesEvery)
 	defer cancel()
 	n := k.n
 	all, limits, history := n.hosted.all(), n.limits(), n.historyBytes()
-	held := make([]directory.Held, len(all))
+	held := make([]metadata.Held, len(all))
 	var wg sync.WaitGroup
 	for i, s := range all {
 		news := n.entries.news(v, s.Shard)
 		news.Urgent = k.repairs[s.Shard].successor != ""
 		news.Leader = cmp.Or(k.repairs[s.Shard].successor, k.host.Leader(now, &v.Metadata, news.Shard))
 		wg.Go(func() {
-			held[i], _ = ask(ctx, s, func(r *replica.Replica) directory.Held {
+			held[i], _ = ask(ctx, s, func(r *replica.Replica) metadata.Held {
 				engineOf(r).SetLimits(limits.KeepBytes, limits.PinBytes, history)
 				engineOf(r).SetCompactions(n.memory.Compactions())
 				s.store.measure(engineOf(r))
@@ -152,19 +152,19 @@ func (k *keeper) tellAll(run context.Context, now wire.Time, v *gossip.View) []d
 }
 
 // addFailed adds what failed duties have left on the disk.
-func (k *keeper) addFailed(held []directory.Held) []directory.Held {
+func (k *keeper) addFailed(held []metadata.Held) []metadata.Held {
 	for id, f := range k.failed {
-		if left := f.action == directory.Delete; left || k.n.keeps(id) {
-			held = append(held, directory.Held{Shard: wire.ShardID(id), Left: left, Stopped: !left})
+		if left := f.action == metadata.Delete; left || k.n.keeps(id) {
+			held = append(held, metadata.Held{Shard: wire.ShardID(id), Left: left, Stopped: !left})
 		}
 	}
 	return held
 }
 
 // forgetFailures ends the failures of duties that the node no longer has.
-func (k *keeper) forgetFailures(duties []directory.Duty) {
+func (k *keeper) forgetFailures(duties []metadata.Duty) {
 	for id := range k.failed {
-		if !slices.ContainsFunc(duties, func(d directory.Duty) bool { return topology.ID(d.Shard) == id }) {
+		if !slices.ContainsFunc(duties, func(d metadata.Duty) bool { return topology.ID(d.Shard) == id }) {
 			delete(k.failed, id)
 			k.n.Solved(undone(id))
 		}
@@ -178,7 +178,7 @@ func undone(id topology.ID) admin.Problem {
 
 // do does a duty, and reports whether the replicas of the node have changed. A failure does not
 // stop the node, because its other replicas may be needed.
-func (k *keeper) do(run context.Context, duty directory.Duty) (changed bool) {
+func (k *keeper) do(run context.Context, duty metadata.Duty) (changed bool) {
 	n, id := k.n, topology.ID(duty.Shard)
 	s := n.hosted.find(id)
 	if k.loading[id] != nil || s != nil && s.loop.Load() == nil {
@@ -190,7 +190,7 @@ func (k *keeper) do(run context.Context, duty directory.Duty) (changed bool) {
 		s = f.s
 	}
 	delete(k.failed, id)
-	if duty.Action == directory.Delete {
+	if duty.Action == metadata.Delete {
 		if s == nil {
 			s = n.newHosted(id)
 		}
@@ -216,7 +216,7 @@ func (k *keeper) collectLoads() {
 			if err != nil {
 				k.n.hosted.remove(k.n.hosted.find(id))
 			}
-			k.record(id, failure{action: directory.Run}, err)
+			k.record(id, failure{action: metadata.Run}, err)
 		default:
 		}
 	}
@@ -230,7 +230,7 @@ func (k *keeper) record(id topology.ID, retry failure, err error) (done bool) {
 		return true
 	}
 	p.Text = fmt.Sprintf("the node cannot start its replica, and tries again: %v; `anode doctor` checks its ports and its disk", err)
-	if retry.action == directory.Delete {
+	if retry.action == metadata.Delete {
 		p.Text = fmt.Sprintf("the node cannot delete its replica, which the shard no longer needs, and tries again: %v", err)
 	}
 	retry.retryAt = time.Now().Add(retryEvery)

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/opendir"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/health"
 	"github.com/anodekv/anode/shard/replica"
 )
 

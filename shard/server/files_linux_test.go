@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/adminsock"
+	"github.com/anodekv/anode/internal/adminsock"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/replica"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/feature"
 )
 
 func TestALevelBelowTheFloorIsRefusedBeforeAnyFileChanges(t *testing.T) {

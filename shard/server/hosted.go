@@ -8,16 +8,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/engine"
+	"github.com/anodekv/anode/shard/health"
 	"github.com/anodekv/anode/shard/journal"
-	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -154,13 +154,13 @@ func (n *Node) newHosted(id topology.ID) *hosted {
 // hostFirst lists the replicas with which the node starts: those of which it has a promise, and
 // those of which it is a member. None may have started.
 func (n *Node) hostFirst() {
-	var held []directory.Held
+	var held []metadata.Held
 	for _, id := range n.keptShards() {
-		held = append(held, directory.Held{Shard: wire.ShardID(id), Stopped: true})
+		held = append(held, metadata.Held{Shard: wire.ShardID(id), Stopped: true})
 	}
 	var list []*hosted
-	for _, duty := range (&directory.Host{Name: n.cfg.Name}).Duties(0, &n.view().Metadata, held) {
-		if duty.Action == directory.Run {
+	for _, duty := range (&metadata.Host{Name: n.cfg.Name}).Duties(0, &n.view().Metadata, held) {
+		if duty.Action == metadata.Run {
 			list = append(list, n.newHosted(topology.ID(duty.Shard)))
 		}
 	}
@@ -244,7 +244,7 @@ func ask[T any](ctx context.Context, s *hosted, fn func(*replica.Replica) T) (no
 }
 
 // engineOf returns the engine of a replica. All of them are made by [Node.newEngine].
-func engineOf(r *replica.Replica) *multipaxos.Engine { return r.Engine().(*multipaxos.Engine) }
+func engineOf(r *replica.Replica) *engine.Engine { return r.Engine().(*engine.Engine) }
 
 // failure returns why the replica's loop has ended, or nil while it runs.
 func (s *hosted) failure() error {

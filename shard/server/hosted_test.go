@@ -3,7 +3,7 @@ package server
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/shard/gossip"
+	"github.com/anodekv/anode/shard/gossip"
 	"github.com/anodekv/anode/txn/topology"
 )
 

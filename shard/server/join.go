@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/shard/remote"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/shard/gossip/remote"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -40,7 +40,7 @@ func (c *Config) servers() []string {
 
 // findSelf returns the node's own address: the configured one, or else the last one, or else that
 // from which this machine reaches the cluster.
-func (f *entries) findSelf(ctx context.Context, file *directory.File) (self topology.Node, err error) {
+func (f *entries) findSelf(ctx context.Context, file *metadata.File) (self topology.Node, err error) {
 	self.Name = f.cfg.Name
 	if f.cfg.Address != "" {
 		self.Host, self.Port, err = remote.Split(f.cfg.Address)
@@ -77,10 +77,10 @@ func (f *entries) read(ctx context.Context, servers []string, patience time.Dura
 }
 
 // join asks the other nodes of the configuration for the directory, until one gives it.
-func (f *entries) join(ctx context.Context) (directory.Metadata, error) {
+func (f *entries) join(ctx context.Context) (metadata.Metadata, error) {
 	servers := f.cfg.servers()
 	if len(servers) == 0 {
-		return directory.Metadata{}, errors.New("the data directory is empty, and the configuration names no cluster: set join to the address of a running node")
+		return metadata.Metadata{}, errors.New("the data directory is empty, and the configuration names no cluster: set join to the address of a running node")
 	}
 	var logged time.Time
 	var endpoint joinEndpoint
@@ -135,7 +135,7 @@ func (f *entries) settleMode(run context.Context) error {
 }
 
 // checkCluster returns why the node cannot be part of a cluster, or nil.
-func (f *entries) checkCluster(ctx context.Context, got *directory.Metadata) error {
+func (f *entries) checkCluster(ctx context.Context, got *metadata.Metadata) error {
 	if own := f.cfg.Topology.Cluster; own != 0 && own != got.Cluster {
 		return fmt.Errorf("the nodes that have answered belong to cluster %d, and the configuration says cluster %d: correct join or cluster", got.Cluster, own)
 	}
@@ -157,7 +157,7 @@ func (f *entries) checkCluster(ctx context.Context, got *directory.Metadata) err
 
 // checkJoin refuses a node that is a cluster of its own, and is told to join another one. Other
 // nodes ask the addresses in join while some node is silent.
-func (f *entries) checkJoin(ctx context.Context, stored *directory.Metadata) error {
+func (f *entries) checkJoin(ctx context.Context, stored *metadata.Metadata) error {
 	if len(f.cfg.Join) == 0 || len(stored.Topology().Nodes) > 1 {
 		return nil
 	}

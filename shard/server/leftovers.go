@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/anodekv/anode/internal/shard/backupage"
+	"github.com/anodekv/anode/shard/backupage"
 	"github.com/anodekv/anode/shard/journal"
-	"github.com/anodekv/anode/txn/twopc/participant"
+	"github.com/anodekv/anode/txn/participant"
 )
 
 // Deletes, expiry and moves write little, so the growth of the journal makes no checkpoint due for

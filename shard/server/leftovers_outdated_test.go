@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/shard/server"
-	"github.com/anodekv/anode/txn/twopc/participant"
+	"github.com/anodekv/anode/txn/participant"
 )
 
 // A checkpoint rests between its pieces. So a large one would delay the small one for minutes.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/shard/backupage"
+	"github.com/anodekv/anode/shard/backupage"
 )
 
 // period is a shard between two reviews, in MB: its data, its writes, and its files.

@@ -11,14 +11,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/internal/health"
-	"github.com/anodekv/anode/shard/internal/process"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/shard/engine"
+	"github.com/anodekv/anode/shard/health"
 	"github.com/anodekv/anode/shard/journal"
-	"github.com/anodekv/anode/shard/multipaxos"
+	"github.com/anodekv/anode/shard/process"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -139,7 +139,7 @@ func (k *keeper) loadReplica(run context.Context, id topology.ID) <-chan error {
 
 // expected returns the listed replicas, and one that has not started for each further shard of
 // which the node is a member.
-func (h *hostedSet) expected(d *directory.Metadata, node string) []*hosted {
+func (h *hostedSet) expected(d *metadata.Metadata, node string) []*hosted {
 	all := slices.Clone(h.all())
 	for _, shard := range d.Shards {
 		id := topology.ID(shard.ID)
@@ -184,7 +184,7 @@ func (m *loadMeter) describe() health.Load {
 // meteredLoader counts what a journal gives to the state of a replica, and reports the memory of
 // that state.
 type meteredLoader struct {
-	*multipaxos.Saved
+	*engine.Saved
 	meter     *loadMeter
 	leftovers *leftovers
 	// holds is that of [process.Loads.Run]. If it fails, interrupt ends the load.

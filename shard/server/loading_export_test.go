@@ -1,7 +1,7 @@
 package server
 
 import (
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/txn/topology"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 func TestMutantsOfLogins(t *testing.T) {

@@ -14,17 +14,17 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/access/login"
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/base/env"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/client/users"
-	"github.com/anodekv/anode/internal/shard/remote"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/client/private/users"
+	"github.com/anodekv/anode/internal/auth/login"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/env"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/shard/gossip/remote"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 // inVain is how long a test waits for what must not happen.
@@ -83,16 +83,14 @@ func (s *secured) monitor(key [wire.KeySize]byte) *client.Monitor {
 	return m
 }
 
-func userRecord(key [wire.KeySize]byte, r rights.Permissions) rights.Record {
+func userRecord(key [wire.KeySize]byte, r perm.Permissions) perm.Record {
 	c := login.NewCredential(key)
 	return c.Record(fmt.Sprint("user", key[0]), r)
 }
 
-func billing() rights.Record {
-	return userRecord(billingKey, rights.Permissions{Write: []string{"bill/"}})
-}
+func billing() perm.Record { return userRecord(billingKey, perm.Permissions{Write: []string{"bill/"}}) }
 
-func (s *secured) store(records ...rights.Record) {
+func (s *secured) store(records ...perm.Record) {
 	s.tb.Helper()
 	s.must(users.Write(within(s.tb, patience), s.connect(s.as(clientKey)), records...))
 }
@@ -306,12 +304,12 @@ var loginScenarios = map[string]loginScenario{
 	"status-shows-all-keys": contendForKeys,
 	"any-user-changes-nodes": func(t *testing.T, soon func() context.Context) string {
 		s := startSecured(t, wire.EncryptionRequired)
-		s.store(billing(), userRecord(newClientKey, rights.All))
+		s.store(billing(), userRecord(newClientKey, perm.All))
 		as := func(key [wire.KeySize]byte) remote.Cluster {
 			return remote.Cluster{Servers: s.servers(), Keys: wire.Keys{Client: wire.NewKey(key)}}
 		}
 		d := s.entries()
-		d.AddPlan(directory.Plan{Counter: d.Plan.Counter + 1, ID: 1, Members: [][]string{{"n0"}}})
+		d.AddPlan(metadata.Plan{Counter: d.Plan.Counter + 1, ID: 1, Members: [][]string{{"n0"}}})
 		if _, err := as(billingKey).Publish(soon(), &d); !strings.Contains(complaint(err), "admin") || s.entries().Plan.Counter == d.Plan.Counter {
 			return fmt.Sprintf("a user who is no admin publishes a plan: %v", err)
 		}
@@ -325,14 +323,14 @@ var loginScenarios = map[string]loginScenario{
 	},
 	"records-stay-with-shards": func(t *testing.T, soon func() context.Context) string {
 		s := startSecured(t, wire.EncryptionRequired)
-		records := []rights.Record{billing()}
+		records := []perm.Record{billing()}
 		for i := range byte(12) { // several pages
-			records = append(records, userRecord([wire.KeySize]byte{100 + i}, rights.Permissions{Read: []string{strings.Repeat("p", 900)}}))
+			records = append(records, userRecord([wire.KeySize]byte{100 + i}, perm.Permissions{Read: []string{strings.Repeat("p", 900)}}))
 		}
 		s.store(records...)
 		s.run("n1")
-		last := slices.MaxFunc(records[1:], func(a, b rights.Record) int { return strings.Compare(a.ID.String(), b.ID.String()) })
-		keys := [][wire.KeySize]byte{billingKey, {100 + byte(slices.IndexFunc(records[1:], func(r rights.Record) bool { return r.ID == last.ID }))}}
+		last := slices.MaxFunc(records[1:], func(a, b perm.Record) int { return strings.Compare(a.ID.String(), b.ID.String()) })
+		keys := [][wire.KeySize]byte{billingKey, {100 + byte(slices.IndexFunc(records[1:], func(r perm.Record) bool { return r.ID == last.ID }))}}
 		for i, how := range []client.Transport{client.TransportTCP, client.TransportUDP} {
 			db, err := client.Open(soon(), client.Config{Servers: []string{s.address("n1")}, Key: keys[i][:], Transport: how})
 			if err != nil {

@@ -5,12 +5,12 @@ import (
 	"context"
 	"slices"
 
-	"github.com/anodekv/anode/internal/access/audit"
-	"github.com/anodekv/anode/internal/access/login"
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/audit"
+	"github.com/anodekv/anode/internal/auth/login"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // loginService answers logins, in every mode: a client that has logged in never goes back. An
@@ -27,20 +27,20 @@ type loginService struct {
 
 type clientKey struct {
 	key    wire.Key
-	record rights.Record
+	record perm.Record
 }
 
 func newLoginService(n *Node) *loginService {
 	s := &loginService{node: n, clientKeys: map[wire.CredentialID]clientKey{}, pushed: make(chan struct{}, 1), replies: make(chan transport.Datagram, 64)}
 	for _, key := range slices.DeleteFunc([]wire.Key{n.cfg.Keys.Client, n.cfg.Keys.AcceptOnly.Client}, wire.Key.Zero) {
 		c := login.NewCredential(key.Bytes())
-		s.clientKeys[c.ID] = clientKey{key, c.Record(rights.DefaultUser, rights.All)}
+		s.clientKeys[c.ID] = clientKey{key, c.Record(perm.DefaultUser, perm.All)}
 	}
 	return s
 }
 
 // find returns the record of a credential or nil, and its key if that is one of the key file.
-func (s *loginService) find(id wire.CredentialID) (*rights.Record, wire.Key) {
+func (s *loginService) find(id wire.CredentialID) (*perm.Record, wire.Key) {
 	if c, ok := s.clientKeys[id]; ok {
 		return &c.record, c.key
 	}

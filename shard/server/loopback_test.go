@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/shard/gossip"
-	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/gossip"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -44,7 +44,7 @@ func TestHostsOnLoopback(t *testing.T) {
 		n.cfg.LookUp = func(_ context.Context, host string) (netip.Addr, error) { return netip.ParseAddr(meaning[host]) }
 		n.entries.init(&n.cfg, nil, &n.problems)
 		n.entries.self = n.cfg.Topology.Nodes[0]
-		n.entries.begin(gossip.Config{}, directory.File{Metadata: directory.New(&n.cfg.Topology)})
+		n.entries.begin(gossip.Config{}, metadata.File{Metadata: metadata.New(&n.cfg.Topology)})
 		n.entries.resolve(t.Context(), nil)
 		var got []admin.Problem
 		for _, p := range n.problems.Open() {

@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/health"
-	"github.com/anodekv/anode/shard/multipaxos"
+	"github.com/anodekv/anode/shard/engine"
+	"github.com/anodekv/anode/shard/health"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -79,7 +79,7 @@ func (n *Node) AcceptLoss(ctx context.Context, id topology.ID, from *string) (ad
 		return admin.Loss{}, n.notHere(id)
 	}
 	n.entries.awaitOthers(ctx) // the shard must know whether slots may have moved
-	loss, _, err := n.askLoss(ctx, s, func(e *multipaxos.Engine, loss *admin.Loss) error {
+	loss, _, err := n.askLoss(ctx, s, func(e *engine.Engine, loss *admin.Loss) error {
 		switch {
 		case from != nil && *from != loss.From:
 			return fmt.Errorf("%w: the decision was for %s, but the best copy has changed; look at the losses again", paxos.ErrNotLost, copyOf(*from))
@@ -132,7 +132,7 @@ func (n *Node) notHere(id topology.ID) error {
 
 // askLoss asks a replica whether its shard is lost, and what is left of it. If the loss can be
 // accepted and decide is not nil, decide is called in the replica's goroutine.
-func (n *Node) askLoss(ctx context.Context, s *hosted, decide func(*multipaxos.Engine, *admin.Loss) error) (loss admin.Loss, lost bool, err error) {
+func (n *Node) askLoss(ctx context.Context, s *hosted, decide func(*engine.Engine, *admin.Loss) error) (loss admin.Loss, lost bool, err error) {
 	type answer struct {
 		loss admin.Loss
 		lost bool
@@ -180,7 +180,7 @@ func (d *discovery) runningPeers() (names []string) {
 }
 
 // startingMembers names the members that are silent although their nodes run.
-func startingMembers(e *multipaxos.Engine, running []string) string {
+func startingMembers(e *engine.Engine, running []string) string {
 	var names []string
 	for r, name := range e.Membership().Names {
 		if e.Presence().Members[r].State == paxos.MemberSilent && slices.Contains(running, name) {

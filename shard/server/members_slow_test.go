@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -138,7 +138,7 @@ func TestSlowAChangeOutlastsRestartsAndIsCancelled(t *testing.T) {
 
 // joined reports whether the directory has a node.
 func (e *elastic) joined(name string) bool {
-	return slices.ContainsFunc(e.entries().Nodes, func(n directory.Node) bool { return n.Name == name })
+	return slices.ContainsFunc(e.entries().Nodes, func(n metadata.Node) bool { return n.Name == name })
 }
 
 func TestSlowAReplicaThatCannotStartIsReportedAndTriedAgain(t *testing.T) {

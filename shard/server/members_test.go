@@ -14,12 +14,12 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/internal/shard/remote"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/gossip/remote"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -97,7 +97,7 @@ func (e *elastic) run(names ...string) {
 }
 
 // entries returns the directory.
-func (e *elastic) entries() directory.Metadata {
+func (e *elastic) entries() metadata.Metadata {
 	e.tb.Helper()
 	state, err := remote.Cluster{Servers: e.running(), Keys: e.keys}.Read(within(e.tb, patience))
 	if err != nil {
@@ -110,7 +110,7 @@ func (e *elastic) entries() directory.Metadata {
 func (e *elastic) plan(names ...string) {
 	e.tb.Helper()
 	d := e.entries()
-	d.AddPlan(directory.Plan{Counter: d.Plan.Counter + 1, ID: 1, Members: slices.Repeat([][]string{names}, len(d.Shards))})
+	d.AddPlan(metadata.Plan{Counter: d.Plan.Counter + 1, ID: 1, Members: slices.Repeat([][]string{names}, len(d.Shards))})
 	if _, err := (remote.Cluster{Servers: e.running(), Keys: e.keys}).Publish(within(e.tb, patience), &d); err != nil {
 		e.tb.Fatal(err)
 	}
@@ -131,7 +131,7 @@ func (e *elastic) settled(names ...string) {
 		})
 	}
 	e.eventually(fmt.Sprint("the published members are ", names), func() bool {
-		return !slices.ContainsFunc(e.entries().Shards, func(s directory.Shard) bool { return !directory.SameMembers(s.Members, names) })
+		return !slices.ContainsFunc(e.entries().Shards, func(s metadata.Shard) bool { return !metadata.SameMembers(s.Members, names) })
 	})
 }
 

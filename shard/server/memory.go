@@ -7,15 +7,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/process"
 	"github.com/anodekv/anode/shard/offload"
-	"github.com/anodekv/anode/txn/history"
+	"github.com/anodekv/anode/shard/process"
+	"github.com/anodekv/anode/txn/changelog"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 const (
@@ -102,7 +102,7 @@ func (n *Node) divideMemory() {
 }
 
 // plannedReplicas returns how many replicas a node has when the plan is carried out.
-func plannedReplicas(d *directory.Metadata, node string) (replicas int) {
+func plannedReplicas(d *metadata.Metadata, node string) (replicas int) {
 	for id := range wire.ShardID(max(len(d.Shards), len(d.Plan.Members))) {
 		if !d.Slots.Removed(id) && slices.Contains(d.Wanted(id), node) {
 			replicas++
@@ -147,7 +147,7 @@ func (n *Node) limits() paxos.Limits {
 
 // historyBytes returns the present limit of each replica's history for watches.
 func (n *Node) historyBytes() int64 {
-	limit := cmp.Or(n.cfg.WatchHistory, history.DefaultBytes)
+	limit := cmp.Or(n.cfg.WatchHistory, changelog.DefaultBytes)
 	if p := n.memory.Plan(); p.Limit != 0 {
 		limit = min(limit, p.Limit/historyShare/p.Replicas)
 	}

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/shard/internal/process"
 	"github.com/anodekv/anode/shard/offload"
+	"github.com/anodekv/anode/shard/process"
 )
 
 // The logs of all replicas of a node together stay below a limit, unless each has only the minimum.

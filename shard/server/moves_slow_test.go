@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/shard/remote"
-	"github.com/anodekv/anode/internal/txn/directory"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/gossip/remote"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -120,8 +120,8 @@ func TestSlowAnEmptyFirstNodeFoundsNoSecondCluster(t *testing.T) {
 func (e *elastic) awaitSaved(name, other string) {
 	e.tb.Helper()
 	e.eventually(name+" knows "+other, func() bool {
-		saved, _ := os.ReadFile(filepath.Join(e.dir, name, directory.FileName))
-		file, _ := directory.Decode(saved) // it is empty after an error
+		saved, _ := os.ReadFile(filepath.Join(e.dir, name, metadata.FileName))
+		file, _ := metadata.Decode(saved) // it is empty after an error
 		_, found := file.Metadata.Node(other)
 		return found
 	})
@@ -131,8 +131,8 @@ func (e *elastic) awaitSaved(name, other string) {
 // others save before they answer with it.
 func (e *elastic) publishRemoval(name string) {
 	e.tb.Helper()
-	var d directory.Metadata
-	var entry directory.Node
+	var d metadata.Metadata
+	var entry metadata.Node
 	e.eventually(name+" has its name", func() (found bool) {
 		d = e.entries()
 		entry, found = d.Node(name)

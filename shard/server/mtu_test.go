@@ -3,7 +3,7 @@ package server
 import (
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 func TestEncryptedBatchesFitADatagram(t *testing.T) {

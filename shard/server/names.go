@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/hosts"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/shard/remote"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/gossip/remote"
 	"github.com/anodekv/anode/txn/topology"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/paxos/pathmtu"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/transport/pathmtu"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/server"
 )
 

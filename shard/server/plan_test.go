@@ -8,17 +8,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/shard/remote"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/shard/gossip/remote"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 func TestOneOfTwoPlansSucceeds(t *testing.T) {
 	t.Parallel()
 	e := startElastic(t, 3, 1, server.Memory)
-	replace := func(at string, timeout time.Duration, read *directory.Metadata, mark string) error {
+	replace := func(at string, timeout time.Duration, read *metadata.Metadata, mark string) error {
 		nodes := remote.Cluster{Servers: []string{e.address(at)}, Keys: e.keys}
-		_, err := nodes.ReplacePlan(t.Context(), timeout, read, directory.Plan{Drained: []string{mark}})
+		_, err := nodes.ReplacePlan(t.Context(), timeout, read, metadata.Plan{Drained: []string{mark}})
 		return err
 	}
 	for round := range 5 {

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/anodekv/anode/internal/shard/gossip"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/gossip"
+	"github.com/anodekv/anode/shard/health"
 )
 
 // blockedPorts are the ports of other nodes that answer by UDP and accept no TCP connections, with

@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// What a node does so that its replicas need room for their data only once. Package multipaxos has
+// What a node does so that its replicas need room for their data only once. Package engine has
 // the rules.
 
 var (

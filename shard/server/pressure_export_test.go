@@ -7,7 +7,7 @@ import (
 
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/replica"
-	"github.com/anodekv/anode/txn/twopc/participant"
+	"github.com/anodekv/anode/txn/participant"
 )
 
 // WithState calls fn in the goroutine of shard 0, if that runs.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/shard/server"
-	"github.com/anodekv/anode/txn/twopc/participant"
+	"github.com/anodekv/anode/txn/participant"
 )
 
 // tight is a cluster whose nodes have no room for a second copy of their data.

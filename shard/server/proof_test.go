@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"net/netip"
 
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/internal/paxos/seal"
-	"github.com/anodekv/anode/internal/shard/gossip"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/seal"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/shard/gossip"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -29,7 +29,7 @@ func (n *Node) recall(ctx context.Context) (err error) {
 	if err := f.checkOwner(&file); err != nil {
 		return err
 	}
-	past := gossip.Config{Claim: directory.Claim{Held: file.Name != ""}, Proofs: wire.NewAddressProofs(n.proofKey)}
+	past := gossip.Config{Claim: metadata.Claim{Held: file.Name != ""}, Proofs: wire.NewAddressProofs(n.proofKey)}
 	stored := file.Metadata.Complete() && file.Metadata.Bootstrap != 0
 	if f.self, err = f.findSelf(ctx, &file); err != nil {
 		return err
@@ -52,7 +52,7 @@ func (n *Node) recall(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if size := len(file.Encode()) + directory.NewsBytes; size > wire.MaxBody {
+	if size := len(file.Encode()) + metadata.NewsBytes; size > wire.MaxBody {
 		return fmt.Errorf("the list of nodes and shards takes %d bytes, more than the %d of one frame: use fewer shards or shorter names", size, wire.MaxBody)
 	}
 	f.begin(past, file)
@@ -60,8 +60,8 @@ func (n *Node) recall(ctx context.Context) (err error) {
 }
 
 // begin makes the core, and saves its file. cfg has what the data directory says about its past.
-func (f *entries) begin(cfg gossip.Config, file directory.File) {
-	self := directory.Node{Name: f.cfg.Name, Disk: file.Disk, Host: f.self.Host, Port: f.self.Port, Zone: f.cfg.Zone, Founds: f.cfg.founds()}
+func (f *entries) begin(cfg gossip.Config, file metadata.File) {
+	self := metadata.Node{Name: f.cfg.Name, Disk: file.Disk, Host: f.self.Host, Port: f.self.Port, Zone: f.cfg.Zone, Founds: f.cfg.founds()}
 	if last, ok := file.Metadata.Node(self.Name); ok && cfg.Claim.Held {
 		self.Zone = cmp.Or(self.Zone, last.Zone)
 		if !f.cfg.lists() && len(f.cfg.servers()) == 0 {
@@ -79,7 +79,7 @@ func (f *entries) begin(cfg gossip.Config, file directory.File) {
 }
 
 // checkOwner refuses the data directory of another node or cluster.
-func (f *entries) checkOwner(file *directory.File) error {
+func (f *entries) checkOwner(file *metadata.File) error {
 	switch own, theirs := f.cfg.Topology.Cluster, file.Metadata.Cluster; {
 	case file.Name == "":
 	case file.Name != f.cfg.Name:
@@ -93,7 +93,7 @@ func (f *entries) checkOwner(file *directory.File) error {
 
 // resume goes on with the stored directory, unless the promises are of another bootstrap: an
 // earlier version has begun again in the data directory.
-func (n *Node) resume(ctx context.Context, file *directory.File, past *gossip.Config) error {
+func (n *Node) resume(ctx context.Context, file *metadata.File, past *gossip.Config) error {
 	top := file.Metadata.Topology()
 	n.entries.latest.Store(&gossip.View{Topology: top}) // for [Node.disk]
 	for _, place := range top.ReplicasOn(n.cfg.Name) {
@@ -113,10 +113,10 @@ func (n *Node) resume(ctx context.Context, file *directory.File, past *gossip.Co
 
 // build makes the directory from the configuration, the promises, and what the file has. It adds to
 // past what they say about the data directory.
-func (n *Node) build(file *directory.File, past *gossip.Config) (directory.Metadata, error) {
+func (n *Node) build(file *metadata.File, past *gossip.Config) (metadata.Metadata, error) {
 	f, top, stored := &n.entries, &n.cfg.Topology, &file.Metadata
 	f.latest.Store(&gossip.View{Topology: *top}) // for [Node.disk]
-	built, witness, kept := directory.New(top), true, keptLayout{top: top}
+	built, witness, kept := metadata.New(top), true, keptLayout{top: top}
 	for _, place := range top.ReplicasOn(n.cfg.Name) {
 		p, written, err := n.disk(place.Group).Load()
 		if err != nil {
@@ -218,7 +218,7 @@ func (k *keptLayout) add(place topology.ReplicaRef, p *paxos.Promise, configured
 // check returns why the node must not start on its data directory, or nil. The stored directory
 // counts, too: another layout can give a node only shards for which it has no promise. These would
 // begin empty.
-func (k *keptLayout) check(stored *directory.Metadata, path string) error {
+func (k *keptLayout) check(stored *metadata.Metadata, path string) error {
 	if k.other == 0 && !k.same && stored.Served() && stored.Layout != k.top.Digest() {
 		k.other = stored.Layout
 	}

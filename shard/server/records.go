@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/access/audit"
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/shard/gossip"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/audit"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/shard/gossip"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -68,7 +68,7 @@ func (d *discovery) exchangeRecords(from wire.Addr, f *wire.Frame) {
 	case f.Kind == wire.KindRecordsReply:
 		d.takePage(from, f)
 	case uint64(f.View) != table.Digest():
-		var page []rights.Encoded
+		var page []perm.Encoded
 		size := 0
 		for r := range table.After(wire.CredentialID(f.Op)) {
 			if page, size = append(page, r.Encoded()), size+len(r.Append(nil)); size >= pageBytes {
@@ -80,7 +80,7 @@ func (d *discovery) exchangeRecords(from wire.Addr, f *wire.Frame) {
 }
 
 // recordsPage is the body of a [wire.KindRecordsReply].
-type recordsPage struct{ Records []rights.Encoded }
+type recordsPage struct{ Records []perm.Encoded }
 
 func (d *discovery) takePage(from wire.Addr, f *wire.Frame) {
 	r, digest := &d.records, uint64(f.View)
@@ -93,7 +93,7 @@ func (d *discovery) takePage(from wire.Addr, f *wire.Frame) {
 	} else if r.reading != digest {
 		r.reading = 0
 	}
-	var records []rights.Record
+	var records []perm.Record
 	for i := range page.Records {
 		records = append(records, page.Records[i].Record())
 	}
@@ -109,7 +109,7 @@ func (d *discovery) takePage(from wire.Addr, f *wire.Frame) {
 }
 
 // auditEvent logs what the leader of a shard has reported.
-func (n *Node) auditEvent(id topology.ID, e *rights.Event) {
+func (n *Node) auditEvent(id topology.ID, e *perm.Event) {
 	who := audit.Who{User: e.User, ID: e.ID}
 	if e.From.IsValid() {
 		who.Addr = e.From

@@ -7,9 +7,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/anodekv/anode/internal/shard/remote"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/shard/gossip/remote"
 )
 
 // A directory above the size of a small datagram, and above that at which replicas need a stream,

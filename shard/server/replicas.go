@@ -10,19 +10,19 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/internal/shard/hosting"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/multipaxos"
+	"github.com/anodekv/anode/shard/engine"
+	"github.com/anodekv/anode/shard/hosting"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/leader"
+	"github.com/anodekv/anode/txn/metadata"
+	"github.com/anodekv/anode/txn/participant"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/leader"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // startReplica opens the port of a replica and starts its loop. If the replica has saved data, the
@@ -88,16 +88,16 @@ func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64
 	if err != nil {
 		return nil, err
 	}
-	engine, err := n.newEngine(s, promise, share, saved, state)
+	machine, err := n.newEngine(s, promise, share, saved, state)
 	if err != nil {
 		return nil, err
 	}
-	members := engine.Membership()
+	members := machine.Membership()
 	cfg := replica.Config{
 		Secrets: n.frameSecrets(), LoginsOnly: n.cfg.Encryption == wire.EncryptionRequired,
 		Keys: n.keys(), ProofKey: n.proofKey, DatagramBytes: n.cfg.DatagramBytes,
 		NewEngine: func(p paxos.Promise) (replica.Engine, error) {
-			return n.newEngine(s, p, share, nil, multipaxos.NewSaved(n.shardConfig(id), feature.Newest))
+			return n.newEngine(s, p, share, nil, engine.NewSaved(n.shardConfig(id), feature.Newest))
 		},
 		Members:     func(m paxos.Membership) { n.membersChanged(id, &members, m) },
 		Lost:        func(s replica.State) { n.lost(id, s) },
@@ -126,7 +126,7 @@ func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64
 		return nil, err
 	}
 	s.promises.Disk = s.disk
-	return replica.New(cfg, engine, &s.promises, kernel), nil
+	return replica.New(cfg, machine, &s.promises, kernel), nil
 }
 
 // membersChanged logs a replica's new configuration, and publishes one that has begun. last is the
@@ -182,7 +182,7 @@ func (n *Node) clockSet(by wire.Duration) {
 // newEngine returns the engine of a replica that starts from a promise, and perhaps from a saved
 // state.
 func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int64) (limit int64),
-	saved *paxos.SavedState, state *multipaxos.Saved) (*multipaxos.Engine, error) {
+	saved *paxos.SavedState, state *engine.Saved) (*engine.Engine, error) {
 	id, seed, v := s.Shard, drawNumber(), n.view()
 	cfg := paxos.Config{
 		Timing: n.cfg.Timing, Limits: n.limits(), Saved: saved, Rand: rand.New(rand.NewSource(int64(seed))),
@@ -208,25 +208,25 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 		about = append(about, "replica", int(self))
 	}
 	n.cfg.Log.Info(message, append(about, "incarnation", promise.Incarnation, "generation", promise.Formation.Epoch.Generation())...)
-	engine := multipaxos.Resume(core, state, leader.Config{
+	machine := engine.Resume(core, state, leader.Config{
 		Replicas:     func(g wire.ShardID) int { return n.topology().Replicas(topology.ID(g)) },
 		Rand:         randv2.New(randv2.NewPCG(seed, 0)),
 		RecoverAfter: wire.Duration(n.cfg.RecoverAfter), SessionTimeout: wire.Duration(n.cfg.SessionTimeout), History: n.cfg.history(),
-		Metadata: func() *directory.Metadata { return &n.view().Metadata }, Publish: n.entries.publish,
-		Early: n.fastCommits.Load, Users: &n.users, Audit: func(e rights.Event) { n.auditEvent(id, &e) },
+		Metadata: func() *metadata.Metadata { return &n.view().Metadata }, Publish: n.entries.publish,
+		Early: n.fastCommits.Load, Users: &n.users, Audit: func(e perm.Event) { n.auditEvent(id, &e) },
 		GateChanged: n.status.refresh,
 	})
 	if s.journal != nil {
-		engine.SetJournal(s.journal.HasState)
+		machine.SetJournal(s.journal.HasState)
 	}
-	engine.SetMemory(share, v.Metadata.Shard(news.Shard).Members)
+	machine.SetMemory(share, v.Metadata.Shard(news.Shard).Members)
 	n.copyRejected(id, "", nil)
-	engine.OnDamage(func(err error) { s.noteDamage(err) }, func(source string, err error) { n.copyRejected(id, source, err) })
-	engine.OnAlarm(func(total uint64) {
+	machine.OnDamage(func(err error) { s.noteDamage(err) }, func(source string, err error) { n.copyRejected(id, source, err) })
+	machine.OnAlarm(func(total uint64) {
 		n.cfg.Log.Error("outcomes of transactions contradict the log, or entries cannot be decoded: this is a bug or a forgery; "+
 			"keep the logs of all nodes, and report it", "shard", uint32(id), "count", total)
 	})
-	return engine, nil
+	return machine, nil
 }
 
 // shardConfig returns the configuration of a replica's state.

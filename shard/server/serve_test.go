@@ -11,7 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/txn/slab"
+	"github.com/anodekv/anode/txn/mvcc/slab"
 	"github.com/anodekv/anode/txn/topology"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn/topology"

@@ -10,16 +10,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/shard/remote"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/gossip/remote"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/metadata"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
 )
 
 // amend changes the directory as a command does.
-func (e *elastic) amend(change func(*directory.Metadata)) {
+func (e *elastic) amend(change func(*metadata.Metadata)) {
 	e.tb.Helper()
 	d := e.entries()
 	change(&d)
@@ -30,8 +30,8 @@ func (e *elastic) amend(change func(*directory.Metadata)) {
 
 // planShards publishes a plan for a number of shards.
 func (e *elastic) planShards(n int) {
-	e.amend(func(d *directory.Metadata) {
-		plan, err := d.NextPlan(directory.Wish{Shards: n, Even: true})
+	e.amend(func(d *metadata.Metadata) {
+		plan, err := d.NextPlan(metadata.Wish{Shards: n, Even: true})
 		if err != nil {
 			e.tb.Fatal(err)
 		}
@@ -108,14 +108,14 @@ func TestRemovedShardLeavesNothing(t *testing.T) {
 	e.reshard(1)
 	e.kill("n1")
 	e.kill("n2")
-	remove := func(d *directory.Metadata) { // as the shard does after the session timeout
+	remove := func(d *metadata.Metadata) { // as the shard does after the session timeout
 		d.AddSlots(slots.Entry{Shard: 1, Version: 1 << 20, Removed: true})
 	}
 	e.amend(remove)
 	// n1 hears of it when its replica runs. n2 has ended between the fact and the deletion.
-	path := filepath.Join(e.dir, "n2", directory.FileName)
+	path := filepath.Join(e.dir, "n2", metadata.FileName)
 	content, _ := os.ReadFile(path)
-	file, err := directory.Decode(content)
+	file, err := metadata.Decode(content)
 	if remove(&file.Metadata); err != nil || os.WriteFile(path, file.Encode(), 0o600) != nil {
 		t.Fatal(err)
 	}

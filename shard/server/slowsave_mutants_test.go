@@ -5,7 +5,7 @@ package server_test
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 func TestMutantSlowSave(t *testing.T) {

@@ -5,7 +5,7 @@ package server
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 func TestMutantsOfStalls(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/health"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 func TestWhatLeadsNowhereIsReported(t *testing.T) {

@@ -11,22 +11,22 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/access/audit"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/shard/gossip"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/auth/audit"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/health"
-	"github.com/anodekv/anode/shard/internal/process"
+	"github.com/anodekv/anode/shard/gossip"
+	"github.com/anodekv/anode/shard/health"
 	"github.com/anodekv/anode/shard/offload"
+	"github.com/anodekv/anode/shard/process"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/leader"
+	"github.com/anodekv/anode/txn/metadata"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
 // The status of a node. [Node.examine] collects its state, and [health.Diagnose] finds the problems
@@ -305,7 +305,7 @@ func (h *hostedSet) learnerFailure(r *health.Replica, dataDir string) error {
 // published.
 func (n *Node) describeStep(r *health.Replica, c *paxos.Change) status.Change {
 	d, id := &n.view().Metadata, wire.ShardID(r.Group)
-	if c.Waits == paxos.WaitsForNothing && directory.SameMembers(d.Shard(id).Members, d.Wanted(id)) {
+	if c.Waits == paxos.WaitsForNothing && metadata.SameMembers(d.Shard(id).Members, d.Wanted(id)) {
 		return status.Change{}
 	}
 	out := status.Change{Wanted: d.Wanted(id), Waits: waits[c.Waits], Nodes: c.Nodes, For: r.Change.For}

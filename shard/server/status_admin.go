@@ -6,17 +6,17 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anodekv/anode/internal/shard/gossip"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/gossip"
+	"github.com/anodekv/anode/shard/health"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/leader"
+	"github.com/anodekv/anode/txn/metadata"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/leader"
 )
 
 // closingCauses take the place of the status of a replica, because its shard does not serve.
@@ -131,7 +131,7 @@ func (r *reporter) shownHash(hash uint64) string {
 }
 
 // describeSlots is [summarizeMove] for the admin endpoint.
-func describeSlots(d *directory.Metadata, id wire.ShardID, p *slots.Progress) admin.SlotsStatus {
+func describeSlots(d *metadata.Metadata, id wire.ShardID, p *slots.Progress) admin.SlotsStatus {
 	out := admin.SlotsStatus{
 		Owned: p.Owned, Awaited: d.Awaited(id).Count(), Foreign: p.Foreign, Step: string(p.Step), Waits: p.Waits,
 		Finished: p.Finished, Cancelled: p.Cancelled, Restarted: p.Restarted, Sent: p.Sent,

@@ -3,9 +3,9 @@ package server
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/shard/gossip"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/gossip"
+	"github.com/anodekv/anode/shard/health"
 )
 
 // `anode recover` takes a copy for a sign that the shard is not lost. One that has stopped is none.

@@ -8,18 +8,18 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/transport"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
-	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/shard/health"
 	"github.com/anodekv/anode/shard/status"
-	"github.com/anodekv/anode/txn/twopc/leader"
+	"github.com/anodekv/anode/txn/leader"
+	"github.com/anodekv/anode/txn/metadata"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 const (
@@ -39,7 +39,7 @@ type summary struct {
 }
 
 // publish makes the status that clients get from now on.
-func (r *reporter) publish(d *directory.Metadata, state *health.Node, problems []admin.Problem) {
+func (r *reporter) publish(d *metadata.Metadata, state *health.Node, problems []admin.Problem) {
 	now := time.Now()
 	s := &summary{at: now, Node: status.Node{
 		Name: r.cfg.Name, Durability: state.Durability, Data: r.memory.Taken(),
@@ -73,7 +73,7 @@ func (r *reporter) publish(d *directory.Metadata, state *health.Node, problems [
 }
 
 // summarizeChange adds what a command needs to plan a change of members, and to follow it.
-func (r *reporter) summarizeChange(out *status.Node, d *directory.Metadata, state *health.Node) {
+func (r *reporter) summarizeChange(out *status.Node, d *metadata.Metadata, state *health.Node) {
 	out.Level, out.AllowedLevel = uint32(feature.Newest), uint32(r.cfg.FeatureLevel)
 	out.MemoryLimit, out.DiskFree, out.Learners = r.memory.Plan().Limit, r.disk.free(), state.Learners
 	if times := r.disk.backups.Load(); times != nil {
@@ -93,7 +93,7 @@ func (r *reporter) summarizeChange(out *status.Node, d *directory.Metadata, stat
 }
 
 // summarizeSlots adds what a command needs to plan a change of the shards, and to follow it.
-func (r *reporter) summarizeSlots(out *status.Node, d *directory.Metadata) {
+func (r *reporter) summarizeSlots(out *status.Node, d *metadata.Metadata) {
 	out.Cores, out.RingFree = runtime.GOMAXPROCS(0), -1
 	if s := (unix.Statfs_t{}); r.cfg.Durability == Async && unix.Statfs(RingDir, &s) == nil && s.Blocks > 0 {
 		out.RingFree = int64(s.Bavail * uint64(s.Bsize))
@@ -220,7 +220,7 @@ func (l *statusLimit) admit(from wire.Addr, now time.Time) bool {
 }
 
 // answerStatus sends the node's status to a client that has proved its address.
-func (d *discovery) answerStatus(to wire.Addr, question *wire.Frame, proof wire.Op, user *rights.Record) {
+func (d *discovery) answerStatus(to wire.Addr, question *wire.Frame, proof wire.Op, user *perm.Record) {
 	now, parts := time.Now(), []status.Reply{{}}
 	if d.statusLimit.admit(to, now) {
 		d.counters.Statuses++
@@ -243,7 +243,7 @@ func (d *discovery) answerStatus(to wire.Addr, question *wire.Frame, proof wire.
 
 // readableBy returns a copy of the replicas without the contended keys that a user may not read.
 // It cuts the keys only after that check, because a prefix can be longer.
-func readableBy(user *rights.Record, replicas []status.Replica) []status.Replica {
+func readableBy(user *perm.Record, replicas []status.Replica) []status.Replica {
 	replicas = slices.Clone(replicas)
 	for i := range replicas {
 		t := &replicas[i].Traffic

@@ -4,17 +4,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/txn/usage"
-	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/shard/internal/health"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/shard/health"
 	"github.com/anodekv/anode/shard/status"
-	"github.com/anodekv/anode/txn/twopc/leader"
+	"github.com/anodekv/anode/txn/leader"
+	"github.com/anodekv/anode/txn/usage"
 )
 
 func TestAUserWithALongPrefixSeesItsKeys(t *testing.T) {
 	prefix := strings.Repeat("p", 200)
-	user, own := &rights.Record{Permissions: rights.Permissions{Read: []string{prefix}}}, []byte(prefix+"hot")
+	user, own := &perm.Record{Permissions: perm.Permissions{Read: []string{prefix}}}, []byte(prefix+"hot")
 	replica := health.Replica{ContendedFor: wire.Second}
 	for _, key := range []string{"a", "b", "c", "d", prefix[1:], string(own)} {
 		replica.Contended = append(replica.Contended, leader.Contended{Key: []byte(key), Count: 1})

@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/txn/usage"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/usage"
 )
 
 // maxLoadRows bounds the busy keys in the status of a node, and its clients for each figure.
@@ -28,7 +28,7 @@ func (s *shardLoad) perSecond(n uint64) uint64 {
 }
 
 // busyKeys returns the busiest keys that a user may read.
-func busyKeys(loads []shardLoad, viewer *rights.Record) (all []status.BusyKey) {
+func busyKeys(loads []shardLoad, viewer *perm.Record) (all []status.BusyKey) {
 	for _, s := range loads {
 		for _, k := range s.Keys {
 			if key := []byte(k.Key); viewer.MayRead(key) {
@@ -41,7 +41,7 @@ func busyKeys(loads []shardLoad, viewer *rights.Record) (all []status.BusyKey) {
 }
 
 // busyClients returns the clients that make the most load. Only an admin learns of other users.
-func busyClients(loads []shardLoad, users rights.Table, viewer *rights.Record) []status.Client {
+func busyClients(loads []shardLoad, users perm.Table, viewer *perm.Record) []status.Client {
 	all, rest := clientSums{}, clientSums{}
 	for _, s := range loads {
 		for c, l := range s.Clients {

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/txn/usage"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/usage"
 )
 
 func TestAUserSeesOnlyItsOwnLoad(t *testing.T) {
@@ -20,8 +20,8 @@ func TestAUserSeesOnlyItsOwnLoad(t *testing.T) {
 
 // wrongLoad has a user with 200 hosts, and one with few calls and many bytes.
 func wrongLoad() string {
-	web, etl := rights.Record{ID: 1, Name: "web"}, rights.Record{ID: 2, Name: "etl", Permissions: rights.Permissions{Read: []string{"etl/"}}}
-	users, host := rights.Table{}.Merge(web, etl), netip.MustParseAddr("10.0.0.1")
+	web, etl := perm.Record{ID: 1, Name: "web"}, perm.Record{ID: 2, Name: "etl", Permissions: perm.Permissions{Read: []string{"etl/"}}}
+	users, host := perm.Table{}.Merge(web, etl), netip.MustParseAddr("10.0.0.1")
 	r := usage.Report{For: 2 * wire.Second, Keys: []usage.Key{{Key: "web/secret", Uses: 900}, {Key: "etl/k", Uses: 200}},
 		Clients: map[usage.Client]usage.Load{{User: 2, Host: host}: {Calls: 2, Bytes: 8e6}}}
 	for range 200 {

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -63,8 +63,8 @@ func (n *Node) AwaitStop(ctx context.Context, report func(string)) {
 // from the configuration. Once the layout has changed, the files may differ, and the names decide.
 func (n *Node) stopTurn() uint32 {
 	v := n.view()
-	if v.Metadata.Resharded() || slices.ContainsFunc(v.Metadata.Shards, func(s directory.Shard) bool { return s.Epoch.Configuration() > 0 }) {
-		return uint32(slices.IndexFunc(v.Metadata.Nodes, func(other directory.Node) bool { return other.Name == n.cfg.Name })) + 1
+	if v.Metadata.Resharded() || slices.ContainsFunc(v.Metadata.Shards, func(s metadata.Shard) bool { return s.Epoch.Configuration() > 0 }) {
+		return uint32(slices.IndexFunc(v.Metadata.Nodes, func(other metadata.Node) bool { return other.Name == n.cfg.Name })) + 1
 	}
 	return uint32(slices.IndexFunc(v.Topology.Nodes, func(other topology.Node) bool { return other.Name == n.cfg.Name })) + 1
 }

@@ -3,14 +3,14 @@ package server
 import (
 	"sync/atomic"
 
-	"github.com/anodekv/anode/shard/multipaxos"
+	"github.com/anodekv/anode/shard/engine"
 )
 
 // storeMemory is what the store of a replica took when the replica last answered.
 type storeMemory struct{ data, gaps atomic.Int64 }
 
 // measure is called in the replica's goroutine.
-func (m *storeMemory) measure(e *multipaxos.Engine) {
+func (m *storeMemory) measure(e *engine.Engine) {
 	m.data.Store(e.Participant().Footprint())
 	m.gaps.Store(e.Gaps())
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/shard/gossip"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/gossip"
 	"github.com/anodekv/anode/txn/topology"
 )
 

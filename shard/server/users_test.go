@@ -7,16 +7,16 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/access/login"
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/client/users"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/client/private/users"
+	"github.com/anodekv/anode/internal/auth/login"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/server"
 )
 
-func billingRecord() rights.Record {
+func billingRecord() perm.Record {
 	credential := login.NewCredential(billingKey)
-	return credential.Record("billing", rights.Permissions{Write: []string{"bill/"}})
+	return credential.Record("billing", perm.Permissions{Write: []string{"bill/"}})
 }
 
 // startEncrypted starts a node that serves only logins, unless change says otherwise.
@@ -44,9 +44,9 @@ func (c *cluster) openBilling(node int) *client.Client {
 }
 
 // awaitUsers waits until the status of each replica has the digest of some records.
-func (c *cluster) awaitUsers(records ...rights.Record) {
+func (c *cluster) awaitUsers(records ...perm.Record) {
 	c.tb.Helper()
-	m, want := c.monitor(c.servers()...), rights.Table{}.Merge(records...).Digest()
+	m, want := c.monitor(c.servers()...), perm.Table{}.Merge(records...).Digest()
 	c.eventually("all replicas have the records", func() bool {
 		for _, n := range c.look(m) {
 			if n.Node == nil || len(n.Replicas) != len(c.topology.ReplicasOn(n.Name)) {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anodekv/anode/internal/shard/gossip"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/shard/gossip"
 	"github.com/anodekv/anode/txn/topology"
 )
 

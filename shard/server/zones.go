@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/shard/gossip"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/shard/gossip"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -26,7 +26,7 @@ func (f *entries) spreadOverZones(run context.Context) {
 	}
 	if plan, needed := f.view().Metadata.ZonePlan(); needed {
 		f.cfg.Log.Info("the new cluster moves replicas, so that its shards survive the loss of a zone")
-		f.publish(func(d *directory.Metadata) bool { return d.AddPlan(plan) })
+		f.publish(func(d *metadata.Metadata) bool { return d.AddPlan(plan) })
 	}
 }
 

@@ -1,6 +1,6 @@
 package status
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // Change is a change of a shard's members, as one of them sees it. It is zero if the shard has the
 // members of the plan.

@@ -1,6 +1,6 @@
 package status
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // Client is the load that a user at a host has made lately. The figures come from samples.
 type Client struct {

@@ -1,6 +1,6 @@
 package status
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // Node is what a node reports about itself and its replicas. Times are durations, because the clock
 // of the client can differ.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/status"
 )
 

@@ -3,8 +3,8 @@ package mvcc
 import (
 	"math/bits"
 
-	"github.com/anodekv/anode/internal/base/prefetch"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc/prefetch"
 )
 
 // The old versions of a key form a chain from the newest to the oldest. A hot key has hundreds of

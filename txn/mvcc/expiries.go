@@ -3,8 +3,8 @@ package mvcc
 import (
 	"bytes"
 
-	"github.com/anodekv/anode/internal/txn/slab"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc/slab"
 	"github.com/tidwall/btree"
 )
 

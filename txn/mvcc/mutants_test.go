@@ -5,7 +5,7 @@ package mvcc
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 // The store changes a page that it shares with a snapshot.

@@ -3,7 +3,7 @@ package mvcc
 import (
 	"bytes"
 
-	"github.com/anodekv/anode/internal/txn/slab"
+	"github.com/anodekv/anode/txn/mvcc/slab"
 )
 
 // A long value is in a slot, whose users are its version, the history (see [Store.Retain]) and

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
-	"github.com/anodekv/anode/internal/txn/slab"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/testutil/mutant"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/mvcc/slab"
 )
 
 func init() { slab.OverwriteFreed() }

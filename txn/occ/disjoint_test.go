@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/mvcc"
 	"pgregory.net/rapid"

@@ -3,8 +3,8 @@ package route
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/txn/client/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/coordinator/times"
 )
 
 // With many clients, requests wait in queues that none of them sees: at the leaders, and for the

@@ -1,8 +1,8 @@
 package route
 
 import (
-	"github.com/anodekv/anode/internal/paxos/rtt"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/rtt"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // maxGrowth is by how much one late answer can lengthen the wait for the next one.

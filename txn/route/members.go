@@ -1,9 +1,9 @@
 package route
 
 import (
-	"github.com/anodekv/anode/internal/txn/client/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/coordinator/times"
 )
 
 // The members of a shard change, and with them their number and their replica IDs. The sender

@@ -5,7 +5,7 @@ package route
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 func TestMutantsOfMembers(t *testing.T) {

@@ -3,7 +3,7 @@ package route
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 )
 

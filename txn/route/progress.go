@@ -1,6 +1,6 @@
 package route
 
-import "github.com/anodekv/anode/paxos/wire"
+import "github.com/anodekv/anode/internal/wire"
 
 // tailProbes is how many of the newest requests are repeated when a leader is silent. An answer to
 // one of them shows which of the others were lost, as the tail loss probe of TCP does (RFC 8985).

@@ -3,7 +3,7 @@ package route
 import (
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // A silent leader gets few copies. When it answers the newest, the others were lost, and follow.

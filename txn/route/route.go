@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"math/rand/v2"
 
-	"github.com/anodekv/anode/internal/txn/client/times"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/coordinator/times"
 )
 
 // Defaults of a [Config].

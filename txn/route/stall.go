@@ -3,7 +3,7 @@ package route
 import (
 	"cmp"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // A shard stalls when a request has missed its time, or has found no leader that serves. The stall

@@ -1,7 +1,7 @@
 package route
 
 import (
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Tell sends a message once, to the replica that has received the last copy of a request.

@@ -3,8 +3,8 @@ package tapir
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/seal"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/seal"
 	"github.com/anodekv/anode/txn"
 )
 

@@ -3,7 +3,7 @@ package tapir
 import (
 	"slices"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Tally counts the early replies about one transaction at one shard. The zero Tally has none.

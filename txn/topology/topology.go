@@ -38,7 +38,8 @@ type Shard struct {
 	Members []string
 }
 
-// Topology is the layout of a cluster. All nodes and clients have the same one.
+// Topology has the nodes of a cluster and the members of its shards. All nodes and clients have the
+// same one.
 type Topology struct {
 	// Cluster identifies the cluster. Frames of other clusters are rejected.
 	Cluster uint64

@@ -3,8 +3,8 @@ package twopc
 import (
 	"math"
 
-	"github.com/anodekv/anode/internal/paxos/coder"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/internal/wire/codec"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -186,7 +186,7 @@ type Level struct{ To wire.Level }
 const Never = txn.Timestamp(math.MaxInt64)
 
 // RollbackInquiry is a question of a shard that has lost the end of its log. It asks the leader of
-// another shard what that one has lost, and how far it rolls back. See internal/txn/rollback.
+// another shard what that one has lost, and how far it rolls back. See txn/leader/rollback.
 type RollbackInquiry struct {
 	// Of is the shard that is asked. Generation is the generation of the shard that asks.
 	Of         wire.ShardID
@@ -240,10 +240,10 @@ type Rollback struct {
 
 // The encodings of the messages. A [txn.TxnReply] answers the inquiries of clients.
 var (
-	PrepareBody      = coder.Define(wire.KindPrepare, (*Prepare).fields)
-	CommitBody       = coder.Define(wire.KindCommit, (*Commit).fields)
+	PrepareBody      = codec.Define(wire.KindPrepare, (*Prepare).fields)
+	CommitBody       = codec.Define(wire.KindCommit, (*Commit).fields)
 	AbortBody        = wire.DefineWithTail[Abort](wire.KindAbort, 1)
-	ResolveBody      = coder.Define(wire.KindResolve, (*Resolve).fields)
+	ResolveBody      = codec.Define(wire.KindResolve, (*Resolve).fields)
 	SettleBody       = wire.Define[Settle](wire.KindSettle)
 	ForgetBody       = wire.Define[Forget](wire.KindForget)
 	ExpireBody       = wire.Define[Expire](wire.KindExpire)

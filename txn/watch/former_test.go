@@ -3,8 +3,8 @@ package watch
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
 )
 

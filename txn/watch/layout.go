@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 // Slots move, and their changes stay in the history of the shard that made them. So a watch asks

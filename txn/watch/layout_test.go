@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
-	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
 )
 

@@ -28,10 +28,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anodekv/anode/internal/txn/client/times"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/coordinator/times"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 // Shard is a shard that is watched.

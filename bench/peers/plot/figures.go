@@ -6,7 +6,7 @@ import (
 
 	"gonum.org/v1/plot"
 
-	"github.com/anodekv/anode/bench/lab/paper"
+	"github.com/anodekv/anode/bench/electrode"
 )
 
 // figure is one plot, or two side by side.
@@ -34,7 +34,7 @@ func (ps points) figures() (all []figure) {
 		load(fmt.Sprintf("load-%d", replicas), title, title+": latency of a put at different loads", "put", replicas)
 	}
 	alone := ps.where(func(p *point) bool {
-		return p.Replicas == 5 && !p.Fixed && p.Clients == paper.AblationClients
+		return p.Replicas == 5 && !p.Fixed && p.Clients == electrode.AblationClients
 	})
 	if len(alone) == len(offloads) {
 		title := "5 replicas, 32 clients"
@@ -52,9 +52,10 @@ func (ps points) figures() (all []figure) {
 	return all
 }
 
-// leaderFigures returns the figure of the runs whose leader had a core of its own, if there are any.
-func leaderFigures(runs []paper.Run) []figure {
-	var alone []paper.Run
+// leaderFigures returns the figure of the runs whose leader had a core of its own, if there are
+// any.
+func leaderFigures(runs []electrode.Run) []figure {
+	var alone []electrode.Run
 	for _, r := range runs {
 		if r.LeaderMicros != 0 {
 			r.CPUMicrosPerOp = r.LeaderMicros

@@ -16,9 +16,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/anodekv/anode/bench/lab/paper"
-	"github.com/anodekv/anode/bench/lab/scale"
+	"github.com/anodekv/anode/bench/electrode"
 	"github.com/anodekv/anode/bench/peers/internal/latency"
+	"github.com/anodekv/anode/bench/scale"
 )
 
 func main() {
@@ -41,19 +41,19 @@ func main() {
 }
 
 func drawAll(dir string) error {
-	file, err := os.Open(filepath.Join(dir, paper.File))
+	file, err := os.Open(filepath.Join(dir, electrode.File))
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	runs, err := paper.Read(file)
+	runs, err := electrode.Read(file)
 	if err != nil {
 		return fmt.Errorf("%s: %w", file.Name(), err)
 	}
 	if len(runs) == 0 {
 		return errors.New("nothing was measured")
 	}
-	points := summarize(slices.DeleteFunc(slices.Clone(runs), func(r paper.Run) bool { return r.LeaderMicros != 0 }))
+	points := summarize(slices.DeleteFunc(slices.Clone(runs), func(r electrode.Run) bool { return r.LeaderMicros != 0 }))
 	figures := append(points.figures(), leaderFigures(runs)...)
 	for i := range figures {
 		if err := figures[i].save(dir); err != nil {

@@ -14,7 +14,7 @@ import (
 	"gonum.org/v1/plot/vg/vgimg"
 	"gonum.org/v1/plot/vg/vgsvg"
 
-	"github.com/anodekv/anode/bench/lab/paper"
+	"github.com/anodekv/anode/bench/electrode"
 )
 
 const (
@@ -67,7 +67,7 @@ var page = template.Must(template.New("").Funcs(template.FuncMap{
 }).Parse(pageText))
 
 // writePage writes a page that needs no other file.
-func writePage(dir string, runs []paper.Run, all points, figures []figure) error {
+func writePage(dir string, runs []electrode.Run, all points, figures []figure) error {
 	steal, failed, most := 0.0, int64(0), 0
 	for _, p := range all {
 		steal, failed, most = max(steal, p.Steal), failed+p.Failed, max(most, p.Runs)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/bench/lab/paper"
+	"github.com/anodekv/anode/bench/electrode"
 )
 
 // record copies the first n lines of a recorded measurement, or all, to a new directory.
@@ -23,7 +23,7 @@ func record(t *testing.T, n int) (dir string) {
 		text = bytes.Join(lines[:n], nil)
 	}
 	dir = t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, paper.File), text, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, electrode.File), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return dir
@@ -83,9 +83,9 @@ func TestDrawWhatThereIs(t *testing.T) {
 }
 
 func TestThePageNamesDefaultSettings(t *testing.T) {
-	dir, run := t.TempDir(), paper.Run{Replicas: 3, Shards: 4}
+	dir, run := t.TempDir(), electrode.Run{Replicas: 3, Shards: 4}
 	run.Workload = "put"
-	if err := writePage(dir, []paper.Run{run}, nil, nil); err != nil {
+	if err := writePage(dir, []electrode.Run{run}, nil, nil); err != nil {
 		t.Fatal(err)
 	}
 	if page, err := os.ReadFile(filepath.Join(dir, pageFile)); !bytes.Contains(page, []byte("data on disk")) {
@@ -95,9 +95,9 @@ func TestThePageNamesDefaultSettings(t *testing.T) {
 
 // A point is the median of its runs, with their range. Gains compare points of the same load.
 func TestSummarize(t *testing.T) {
-	var runs []paper.Run
+	var runs []electrode.Run
 	add := func(offloads string, rate, ops, p99, cpu float64) {
-		r := paper.Run{Replicas: 7, Shards: 1, Offloads: offloads}
+		r := electrode.Run{Replicas: 7, Shards: 1, Offloads: offloads}
 		r.Workload, r.Clients, r.Rate, r.OpsPerSecond, r.P99Micros, r.CPUMicrosPerOp = "put", 8, rate, ops, p99, cpu
 		runs = append(runs, r)
 	}

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/anodekv/anode/bench/internal/rounds"
-	"github.com/anodekv/anode/bench/lab/paper"
+	"github.com/anodekv/anode/bench/electrode"
 	"github.com/anodekv/anode/bench/runner"
+	"github.com/anodekv/anode/bench/runner/rounds"
 )
 
 // span is the median of some runs, with their minimum and maximum.
@@ -39,7 +39,7 @@ type point struct {
 
 type points []point
 
-func summarize(runs []paper.Run) (all points) {
+func summarize(runs []electrode.Run) (all points) {
 	groups := map[key][]*runner.Report{}
 	for _, r := range runs {
 		k := key{r.Workload, r.Replicas, r.Shards, r.Rate > 0, r.Clients, r.Offloads}
@@ -59,7 +59,7 @@ func summarize(runs []paper.Run) (all points) {
 	return all
 }
 
-// offloads lists the values of [paper.Run.Offloads] in the order of the figures.
+// offloads lists the values of [electrode.Run.Offloads] in the order of the figures.
 var offloads = []string{"none", "broadcast", "ack", "quorum", "all"}
 
 // where returns the points that f selects.

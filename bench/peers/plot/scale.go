@@ -15,7 +15,7 @@ import (
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 
-	"github.com/anodekv/anode/bench/lab/scale"
+	"github.com/anodekv/anode/bench/scale"
 )
 
 var workloadStyles = []style{
@@ -40,7 +40,8 @@ func drawScale(name string) error {
 	}
 	slices.SortStableFunc(r.Rows, func(a, b scale.Row) int { return a.Nodes - b.Nodes })
 	over := func(unit string, value func(scale.Row) float64) *plot.Plot { return nodesPlot(r.Rows, unit, value) }
-	// Workloads differ by a factor of twenty. On a logarithmic axis, equal gains are parallel lines.
+	// Workloads differ by a factor of twenty. On a logarithmic axis, equal gains are parallel
+	// lines.
 	throughput := func(unit string, value func(scale.Row) float64) *plot.Plot {
 		p := over(unit, value)
 		least := slices.MinFunc(r.Rows, func(a, b scale.Row) int { return cmp.Compare(value(a), value(b)) })

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/bench/lab/scale"
+	"github.com/anodekv/anode/bench/scale"
 )
 
 // Each figure has a line for each measured workload. One cluster and counts of zero can be drawn.

@@ -31,8 +31,8 @@ func main() {
 	}
 }
 
-// parse reads the command line, and the files that it names.
-func parse(args []string, warnings io.Writer) (*plan, error) {
+// parseArguments reads the command line, and the files that it names.
+func parseArguments(args []string, warnings io.Writer) (*plan, error) {
 	p, single, flags := new(plan), map[string]string{}, flag.NewFlagSet("ycsb", flag.ExitOnError)
 	var files []string
 	flags.StringVar(&p.layout, "layout", "record",
@@ -63,7 +63,7 @@ func parse(args []string, warnings io.Writer) (*plan, error) {
 }
 
 func run(ctx context.Context) error {
-	p, err := parse(os.Args[1:], os.Stderr)
+	p, err := parseArguments(os.Args[1:], os.Stderr)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/magiconair/properties"
 
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/parse"
 )
 
 // settings are the properties of a run. Reading one checks and removes it, so that those remain
@@ -36,7 +36,7 @@ func readSettings(files []string, single map[string]string) (*settings, error) {
 		if err != nil {
 			return nil, err
 		}
-		text, err := input.Text(file)
+		text, err := parse.Text(file)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
@@ -62,7 +62,7 @@ func (s *settings) text(name, usual string) string {
 		return usual
 	}
 	delete(s.values, name)
-	return input.Word(value)
+	return parse.Word(value)
 }
 
 // choice returns one of some words, by default the first.

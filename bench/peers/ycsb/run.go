@@ -19,8 +19,8 @@ import (
 	"github.com/pingcap/go-ycsb/pkg/ycsb"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 var errIntegrity = errors.New("dataintegrity: a value is wrong")
@@ -44,7 +44,7 @@ func (p *plan) configure(s *settings) {
 	p.seed = s.count("seed", int64(rand.Int31()), 0, math.MaxInt32)
 	p.warmup, p.limit = seconds("warmuptime", 0, 0), seconds("maxexecutiontime", 0, 0)
 	// In go-ycsb this is the time between two reports. In YCSB it says which latency is measured.
-	if strings.EqualFold(input.Word(s.values["measurement.interval"]), "op") {
+	if strings.EqualFold(parse.Word(s.values["measurement.interval"]), "op") {
 		delete(s.values, "measurement.interval")
 	}
 	p.interval = seconds("measurement.interval", s.count("status.interval", 10, 1, math.MaxInt32), 1)

@@ -79,7 +79,7 @@ func (o *observer) play(t *testing.T, file string, args ...string) error {
 	if err := os.WriteFile(name, []byte(file), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p, err := parse(append(args, "-P", name, "-p", "exportfile="+os.DevNull), io.Discard)
+	p, err := parseArguments(append(args, "-P", name, "-p", "exportfile="+os.DevNull), io.Discard)
 	if err != nil {
 		return err
 	}
@@ -172,7 +172,8 @@ func TestTimeAndRateAreLimited(t *testing.T) {
 
 func TestAPropertyAtItsDefaultChangesNothing(t *testing.T) {
 	const defaults = "maxscanrate=0\nscanoptimelimit=0\ndiscardscannedrecord=false\nmeasurement.trackjvm = false\nreportlatencyforeacherror=false"
-	// These are all others of YCSB's Client, ClientThread, DBWrapper, CoreWorkload and measurements.
+	// These are all others of YCSB's Client, ClientThread, DBWrapper, CoreWorkload and
+	// measurements.
 	const core = `db=site.ycsb.BasicDB exporter=site.ycsb.measurements.exporter.TextMeasurementsExporter exportfile= threadcount=1
 		target=0 maxexecutiontime=0 dotransactions=true status=false label= status.interval=10 spin.sleep=false latencytrackederrors=
 		insertstart=0 measurementtype=hdrhistogram measurement.interval=op hdrhistogram.percentiles=50,95,99

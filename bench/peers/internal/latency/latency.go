@@ -1,7 +1,7 @@
 // Package latency has the result that "peers latency" writes, and the program plot draws.
 package latency
 
-import "github.com/anodekv/anode/bench/internal/rounds"
+import "github.com/anodekv/anode/bench/runner/rounds"
 
 // File is the name of the file with a [Result].
 const File = "latency.json"

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/adminsock"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/adminsock"
+	"github.com/anodekv/anode/internal/printable"
 	"github.com/anodekv/anode/shard/admin"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
 )

@@ -5,7 +5,7 @@ package adminclient
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 func TestMutants(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/anodekv/anode/internal/base/adminsock"
+	"github.com/anodekv/anode/internal/adminsock"
 )
 
 // isSocket reports whether an address is the path of a socket.

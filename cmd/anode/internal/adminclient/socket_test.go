@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/base/adminsock"
+	"github.com/anodekv/anode/internal/adminsock"
 )
 
 // misdirected lets a port name several paths as its socket, and looks where a command would go.

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/opendir"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"

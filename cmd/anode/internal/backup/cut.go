@@ -12,13 +12,13 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/auth/perm"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/participant"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // part is what the backup has of one shard at a time. Its keys are in a file.
@@ -30,7 +30,7 @@ type part struct {
 	undecided txn.Timestamp
 	// late are the writes that belong to the time and are not in the file.
 	late      []txn.Write
-	users     rights.Table
+	users     perm.Table
 	restoring bool // see [replay]
 }
 

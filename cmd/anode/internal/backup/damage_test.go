@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/opendir"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
 )

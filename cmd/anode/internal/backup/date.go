@@ -9,9 +9,9 @@ import (
 
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/participant"
 	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // leastStep is the smallest step of the wall clocks that makes a time of day doubtful. Delayed

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/printable"
 )
 
 // maxFileName is the limit of usual file systems.

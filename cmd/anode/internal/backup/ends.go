@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/opendir"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/topology"

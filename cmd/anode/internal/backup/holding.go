@@ -3,11 +3,11 @@ package backup
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/internal/txn/move"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
-	"github.com/anodekv/anode/txn/twopc/participant"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/move"
+	"github.com/anodekv/anode/txn/participant"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 // holding follows the slots of a shard through its log, without its keys. So it cannot tell whether

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/anodekv/anode/internal/base/fsync"
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/parse"
 )
 
 // indexFile has the index of a journal's backup, in its directory: a checksum, and JSON. Another
@@ -30,7 +30,7 @@ type index struct {
 const maxIndexBytes = 16 << 20
 
 func readIndex(dir string) (x index) {
-	b, err := input.ReadFile(filepath.Join(dir, indexFile), maxIndexBytes)
+	b, err := parse.ReadFile(filepath.Join(dir, indexFile), maxIndexBytes)
 	if err != nil || len(b) < crc32.Size {
 		return index{}
 	}

@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/anodekv/anode/internal/base/fsync"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -49,7 +49,7 @@ type shardInfo struct {
 	Removed bool          `json:"removed,omitempty"`
 }
 
-func infoOf(d *directory.Metadata) info {
+func infoOf(d *metadata.Metadata) info {
 	i := info{Version: firstVersion, origin: origin{d.Cluster, d.Bootstrap, d.Map.Shards, d.Map.Version}}
 	if d.Resharded() {
 		i.Version = reshardedVersion
@@ -101,7 +101,7 @@ var ErrNoBackup = errors.New("there is no backup")
 
 func readInfo(dir string) (i info, err error) {
 	path := filepath.Join(dir, infoFile)
-	b, err := input.ReadFile(path, input.SmallFile)
+	b, err := parse.ReadFile(path, parse.SmallFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return i, fmt.Errorf("%w in %s", ErrNoBackup, dir)
 	}

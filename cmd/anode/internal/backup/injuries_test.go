@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/opendir"
+	"github.com/anodekv/anode/internal/opendir"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"

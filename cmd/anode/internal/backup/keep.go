@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 )
 

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/participant"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // claim is what the log of one shard says about its slots at a time.

@@ -12,17 +12,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/opendir"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/internal/txn/move"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/metadata"
+	"github.com/anodekv/anode/txn/move"
+	"github.com/anodekv/anode/txn/participant"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // resharding is a world that begins with two shards, and plays their leaders in moves of slots.
@@ -40,7 +40,7 @@ func newResharding(t *testing.T) *resharding {
 
 // announce tells the nodes of the next shard.
 func (r *resharding) announce(node string) {
-	r.known.AddAddition(directory.Addition{ID: wire.ShardID(len(r.shards)), Members: []string{node}})
+	r.known.AddAddition(metadata.Addition{ID: wire.ShardID(len(r.shards)), Members: []string{node}})
 	r.publish()
 }
 

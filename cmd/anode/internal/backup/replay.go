@@ -9,20 +9,20 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/shard/engine"
 	"github.com/anodekv/anode/shard/journal"
-	"github.com/anodekv/anode/shard/multipaxos"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/participant"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // replay builds the state of a shard at a time. It is a [journal.Loader].
 type replay struct {
-	*multipaxos.Saved
+	*engine.Saved
 	id   topology.ID
 	at   txn.Timestamp
 	then shifts
@@ -43,7 +43,7 @@ type replay struct {
 	survived bool
 	// claim and users are those of the time, once it is reached.
 	claim claim
-	users rights.Table
+	users perm.Table
 	// restoring means that a restore had closed the shard at the time.
 	restoring bool
 }
@@ -146,7 +146,7 @@ func (a *Archive) replayShard(id topology.ID, at txn.Timestamp, then shifts, kee
 			if s.clock > at || lost.affect(s.generation, at) {
 				continue
 			}
-			r := &replay{Saved: multipaxos.NewSaved(participant.Config{Shard: wire.ShardID(id), Map: a.shardMap()}, feature.Newest),
+			r := &replay{Saved: engine.NewSaved(participant.Config{Shard: wire.ShardID(id), Map: a.shardMap()}, feature.Newest),
 				id: id, at: at, then: then, keep: keep, begun: s.checkpoint > 0, survived: lost.follow(s.generation)}
 			err := from.Replay(s.checkpoint, r, r.done)
 			if errors.Is(err, journal.ErrNewer) {

@@ -5,23 +5,23 @@ import (
 	"io"
 	"slices"
 
-	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/twopc/participant"
+	"github.com/anodekv/anode/txn/participant"
 )
 
 // revocations is a [journal.Loader] that collects the records of revoked credentials.
 type revocations struct {
 	span
-	table rights.Table
+	table perm.Table
 }
 
 // revokedAfter returns the revocations that any journal has after a time, and perhaps earlier ones.
 // A revocation is final, so the last checkpoint of a journal and the log behind it have them all.
 // Damage can hide some, and is noted.
-func (a *Archive) revokedAfter(at txn.Timestamp) rights.Table {
+func (a *Archive) revokedAfter(at txn.Timestamp) perm.Table {
 	var found revocations
 	for _, r := range slices.Concat(a.replicas...) {
 		for _, s := range slices.Backward(r.starts) {
@@ -56,8 +56,8 @@ func (f *revocations) Apply(_ wire.Op, body []byte) {
 		return
 	}
 	for _, c := range f.batch.Commands {
-		var m rights.SetUser
-		if len(c) == 0 || wire.Kind(c[0]) != wire.KindSetUser || rights.SetUserBody.Decode(c[1:], &m) != nil {
+		var m perm.SetUser
+		if len(c) == 0 || wire.Kind(c[0]) != wire.KindSetUser || perm.SetUserBody.Decode(c[1:], &m) != nil {
 			continue
 		}
 		for i := range m.Records {
@@ -66,7 +66,7 @@ func (f *revocations) Apply(_ wire.Op, body []byte) {
 	}
 }
 
-func (f *revocations) add(r rights.Record) {
+func (f *revocations) add(r perm.Record) {
 	if r.Revoked && r.Check() == nil {
 		f.table = f.table.Merge(r)
 	}

@@ -1,10 +1,10 @@
 package backup
 
 import (
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/participant"
 	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // loss is what a shard has lost in a power loss, or rolled back after it.

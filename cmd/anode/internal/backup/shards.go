@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/internal/parse"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/metadata"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -31,15 +31,15 @@ type layout struct {
 func readLayout(node *server.Config) (layout, error) {
 	top := node.Topology
 	l := layout{top: top, known: info{Version: firstVersion, origin: origin{Cluster: top.Cluster, Shards: top.Map.Shards, Map: top.Map.Version}}}
-	path := filepath.Join(node.DataDir, directory.FileName)
-	b, err := input.ReadFile(path, directory.MaxFileBytes)
+	path := filepath.Join(node.DataDir, metadata.FileName)
+	b, err := parse.ReadFile(path, metadata.MaxFileBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return l, nil
 	}
 	if err != nil {
 		return l, err
 	}
-	switch f, err := directory.Decode(b); {
+	switch f, err := metadata.Decode(b); {
 	case err != nil:
 		return l, fmt.Errorf("%s: %w: restart the node, which gets it from the others", path, err)
 	case f.Name != "" && f.Name != node.Name:

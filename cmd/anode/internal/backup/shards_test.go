@@ -12,28 +12,28 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/opendir"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/opendir"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
 // handover is a world with two shards on node a, of which shard 1 moves to the new node d.
 type handover struct {
 	*world
-	known directory.Metadata
+	known metadata.Metadata
 	d     server.Config // it has joined, so its configuration has no topology
 	into  string
 }
 
 func newMove(t *testing.T, into string, segmentBytes int) *handover {
 	m := &handover{world: newWorldWith(t, 2, 2, segmentBytes), d: server.Config{Name: "d", DataDir: t.TempDir(), Durability: server.Async}, into: into}
-	m.known = directory.New(&m.node.Topology)
+	m.known = metadata.New(&m.node.Topology)
 	m.known.Bootstrap = 77
-	m.known.AddNode(directory.Node{Name: "d", Host: "127.0.0.2", Port: 7000})
+	m.known.AddNode(metadata.Node{Name: "d", Host: "127.0.0.2", Port: 7000})
 	m.publish()
 	return m
 }
@@ -46,8 +46,8 @@ func (m *handover) must(err error) {
 
 func (m *handover) publish() {
 	for _, node := range []*server.Config{&m.node, &m.d} {
-		f := directory.File{Metadata: m.known, Name: node.Name}
-		m.must(os.WriteFile(filepath.Join(node.DataDir, directory.FileName), f.Encode(), 0o600))
+		f := metadata.File{Metadata: m.known, Name: node.Name}
+		m.must(os.WriteFile(filepath.Join(node.DataDir, metadata.FileName), f.Encode(), 0o600))
 	}
 }
 
@@ -75,7 +75,7 @@ func (m *handover) handOver() {
 	s.Journal = learner
 	m.append(s, &paxos.JournalRecords{Enter: &paxos.Enter{View: 1, From: s.state.Applied(), Begins: paxos.Replaced}})
 	m.checkpoint(s)
-	m.known.AddShard(directory.Shard{ID: 1, Epoch: 1, Served: true, Members: []string{"d"}})
+	m.known.AddShard(metadata.Shard{ID: 1, Epoch: 1, Served: true, Members: []string{"d"}})
 	m.publish()
 	m.must(journal.Discard(server.JournalDir(m.node.DataDir, 1)))
 	_, err = journal.Sweep(m.node.DataDir, false)

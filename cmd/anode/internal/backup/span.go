@@ -4,12 +4,12 @@ import (
 	"errors"
 	"io"
 
-	"github.com/anodekv/anode/internal/txn/move"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/move"
+	"github.com/anodekv/anode/txn/participant"
 	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // clocks are the shard's clock, the sum of the steps of the wall clocks, and the end of the commit

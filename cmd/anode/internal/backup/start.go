@@ -7,13 +7,13 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/participant"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // headBytes is more than the head of a checkpoint usually has, and maxHead more than it can have.

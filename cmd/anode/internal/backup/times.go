@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
 )

@@ -13,15 +13,15 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
-	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/participant"
 	"github.com/anodekv/anode/txn/topology"
 	"github.com/anodekv/anode/txn/twopc"
-	"github.com/anodekv/anode/txn/twopc/participant"
 )
 
 // world has the only replica of each of some shards, and one client. It knows the commit time and

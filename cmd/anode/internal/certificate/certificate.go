@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (
@@ -53,7 +53,7 @@ func readFile(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := input.Text(file)
+	text, err := parse.Text(file)
 	return []byte(text), err
 }
 

@@ -19,7 +19,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/anodekv/anode/internal/base/adminsock"
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/adminsock"
+	"github.com/anodekv/anode/internal/parse"
 	"github.com/anodekv/anode/shard/admin"
 )
 
@@ -24,14 +24,14 @@ func (f *File) checkAdmin(m *mistakes) {
 		}
 		return
 	}
-	if a, err := input.HostPort(string(f.Admin), "http"); err != nil || a.Port == 0 {
+	if a, err := parse.HostPort(string(f.Admin), "http"); err != nil || a.Port == 0 {
 		m.add("admin is %q: write host:port, as in %s, or %s%s", f.Admin, admin.DefaultAddr, AdminOff, cause(err))
 	}
 }
 
 // cause returns why an address cannot be read, to follow the advice to write host:port.
 func cause(err error) string {
-	if err == nil || errors.Is(err, input.ErrNoPort) {
+	if err == nil || errors.Is(err, parse.ErrNoPort) {
 		return ""
 	}
 	return "; " + err.Error()
@@ -41,7 +41,7 @@ func (f *File) admin() admin.Config {
 	if !f.hasAdmin() {
 		return admin.Config{}
 	}
-	a, _ := input.HostPort(string(f.Admin), "http") // checkAdmin reports the error
+	a, _ := parse.HostPort(string(f.Admin), "http") // checkAdmin reports the error
 	return admin.Config{Addr: a.String(), Pprof: f.AdminPprof}
 }
 
@@ -59,7 +59,7 @@ func LoadAdmin(path string, flag []string) ([]string, error) {
 		Admin listener `key:"admin"`
 	}
 	s.decode(&f, defaults())
-	addrs, err := AdminAddresses(input.List(string(f.Admin)))
+	addrs, err := AdminAddresses(parse.List(string(f.Admin)))
 	if f.Admin == AdminOff || f.Admin == "" {
 		err = errors.New("admin is off: set --admin to the address of another node")
 	}
@@ -81,7 +81,7 @@ func AdminAddresses(written []string) (addrs []string, err error) {
 			addrs = append(addrs, text)
 			continue
 		}
-		a, err := input.HostPort(text, "http")
+		a, err := parse.HostPort(text, "http")
 		if err != nil {
 			return nil, fmt.Errorf("admin address %q: must be host:port, such as %s%s", text, admin.DefaultAddr, cause(err))
 		}

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/anodekv/anode/internal/access/keyfile"
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/auth/keyfile"
+	"github.com/anodekv/anode/internal/parse"
 )
 
 const (
@@ -135,7 +135,7 @@ func (f *clientFile) client() (Client, error) {
 	if len(c.Servers) == 0 {
 		// One node with a host that can be read is enough.
 		nodes := slices.DeleteFunc(slices.Clone(f.Nodes), func(n Node) bool {
-			_, err := input.Host(n.Host)
+			_, err := parse.Host(n.Host)
 			return err != nil
 		})
 		if len(nodes) == 0 {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/access/keyfile"
+	"github.com/anodekv/anode/internal/auth/keyfile"
 )
 
 // Flags go before the environment, that before the file, that before the defaults.

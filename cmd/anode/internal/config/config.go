@@ -9,15 +9,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anodekv/anode/internal/access/keyfile"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/auth/keyfile"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -87,7 +87,7 @@ type File struct {
 	Zone    string   `key:"zone"`
 
 	// stored is the layout in the data directory, if a shard has served there.
-	stored *directory.Metadata
+	stored *metadata.Metadata
 	// provisional: Encryption is that of a new cluster, and an older one may have another mode.
 	// inherited: Encryption is off because the running nodes have chosen that.
 	provisional, inherited bool
@@ -176,7 +176,7 @@ func LoadServe(path string, flags map[string]string) (Settings, error) {
 // matchNode removes spaces and quotes around the name of this node, unless they are part of it.
 func (f *File) matchNode() {
 	if !slices.Contains(f.names(), f.Node) {
-		f.Node = input.Word(f.Node)
+		f.Node = parse.Word(f.Node)
 	}
 }
 

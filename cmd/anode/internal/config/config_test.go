@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/server"
 )
 

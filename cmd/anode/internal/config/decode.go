@@ -13,8 +13,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Types of settings. The type of a field decides how its value is read.
@@ -77,7 +77,7 @@ func (s *source) set(key string, n *yaml.Node, to any) {
 			err = setList(s, key, n, &items)
 		}
 		for _, item := range items {
-			*to = append(*to, input.List(item)...)
+			*to = append(*to, parse.List(item)...)
 		}
 	default:
 		if n.Kind != yaml.ScalarNode {
@@ -129,7 +129,7 @@ func (s *source) setNode(key string, n *yaml.Node, to *Node) error {
 			s.set(key+"."+name, values[name], v.Addr().Interface())
 		}
 	}
-	if host, err := input.Host(to.Host); err == nil { // checkHosts reports the others
+	if host, err := parse.Host(to.Host); err == nil { // checkHosts reports the others
 		to.Host = host
 	}
 	return err
@@ -145,53 +145,53 @@ func setScalar(key string, n *yaml.Node, to any) error {
 	case *string:
 		*to = text
 	case *keyword:
-		*to = keyword(strings.ToLower(input.Word(text)))
+		*to = keyword(strings.ToLower(parse.Word(text)))
 	case *onOff:
-		*to = onOff(strings.ToLower(input.Word(text)))
-		if word, err := input.Choice(text, "on", "off"); err == nil {
+		*to = onOff(strings.ToLower(parse.Word(text)))
+		if word, err := parse.Choice(text, "on", "off"); err == nil {
 			*to = onOff(word)
 		}
 	case *wire.Encryption:
 		*to, err = parseEncryption(text)
 	case *listener:
-		if *to = listener(input.Word(text)); input.Off(text) {
+		if *to = listener(parse.Word(text)); parse.Off(text) {
 			*to = AdminOff
 		}
 	case *filePath:
-		text, err = input.Path(text)
+		text, err = parse.Path(text)
 		*to = filePath(text)
 	case *dataPath:
 		text, err = readDataPath(text)
 		*to = dataPath(text)
 	case *bool:
-		*to, err = input.Bool(text)
+		*to, err = parse.Bool(text)
 	case *uint64:
-		*to, err = input.Uint(text)
+		*to, err = parse.Uint(text)
 	case *int:
-		if _, err = input.Uint(text); err == nil {
-			number, err = input.Int(text)
+		if _, err = parse.Uint(text); err == nil {
+			number, err = parse.Int(text)
 		}
 		*to = int(number)
 	case *byteCount:
-		number, err = input.Size(text)
+		number, err = parse.Size(text)
 		*to = byteCount(number)
 	case *size:
-		number, err = input.Size(text)
+		number, err = parse.Size(text)
 		*to = size(number)
 	case *ppm:
 		*to, err = parsePPM(text)
 	case *time.Duration:
-		if key == "lease" && input.Off(text) {
+		if key == "lease" && parse.Off(text) {
 			text = "0"
 		}
-		*to, err = input.Duration(text)
+		*to, err = parse.Duration(text)
 	default:
 		panic(fmt.Sprintf("config: %s has the unknown type %T", key, to))
 	}
 	return err
 }
 
-// scalarText returns the text of a value. YAML has more forms of numbers than package input, and
+// scalarText returns the text of a value. YAML has more forms of numbers than package parse, and
 // Helm writes a million as 1e+06. A number that YAML and people read differently is refused.
 func scalarText(n *yaml.Node, to any) (string, error) {
 	if !strings.HasPrefix(n.ShortTag(), "!!") {
@@ -220,7 +220,7 @@ func scalarText(n *yaml.Node, to any) (string, error) {
 	if !isNumber(to) {
 		return n.Value, nil
 	}
-	byPeople, err := input.Uint(strings.ReplaceAll(n.Value, "_", ""))
+	byPeople, err := parse.Uint(strings.ReplaceAll(n.Value, "_", ""))
 	if err == nil && strconv.FormatUint(byPeople, 10) != byYAML {
 		return "", fmt.Errorf("YAML reads it as %s: write %d or, if the cluster has run with this file, %[1]s", byYAML, byPeople)
 	}
@@ -242,7 +242,7 @@ func readDataPath(text string) (string, error) {
 	if hasData(text) {
 		return text, nil
 	}
-	return input.NewPath(text)
+	return parse.NewPath(text)
 }
 
 func hasData(dir string) bool {
@@ -260,7 +260,7 @@ var decimal = regexp.MustCompile(`^\d{1,9}(\.\d{1,9})? *$`)
 
 // parsePPM reads "2000ppm" or "0.2%".
 func parsePPM(text string) (ppm, error) {
-	text = strings.ToLower(input.Word(text))
+	text = strings.ToLower(parse.Word(text))
 	number, unit := strings.TrimSuffix(text, "ppm"), int64(1)
 	if percent, ok := strings.CutSuffix(text, "%"); ok {
 		number, unit = percent, 10_000
@@ -279,7 +279,7 @@ type size int64
 
 func (s size) String() string {
 	for _, unit := range []string{"GiB", "MiB", "GB", "MB"} {
-		if bytes, _ := input.Size("1" + unit); s != 0 && int64(s)%bytes == 0 {
+		if bytes, _ := parse.Size("1" + unit); s != 0 && int64(s)%bytes == 0 {
 			return strconv.FormatInt(int64(s)/bytes, 10) + unit
 		}
 	}

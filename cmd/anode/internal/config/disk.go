@@ -3,7 +3,7 @@ package config
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/internal/base/volatile"
+	"github.com/anodekv/anode/internal/volatile"
 )
 
 // CheckFileSystem returns an error if a power loss would empty the data directory. An operator who

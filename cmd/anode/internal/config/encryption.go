@@ -10,10 +10,10 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/anodekv/anode/internal/base/hosts"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/shard/status"
 )
@@ -23,7 +23,7 @@ const exampleKeyFile = "/etc/anode/keys"
 
 func parseEncryption(text string) (wire.Encryption, error) {
 	names := []string{wire.EncryptionOff.String(), wire.EncryptionOn.String(), wire.EncryptionRequired.String()}
-	word, err := input.Choice(text, names...)
+	word, err := parse.Choice(text, names...)
 	return wire.Encryption(max(0, slices.Index(names, word))), err
 }
 

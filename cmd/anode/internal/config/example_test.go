@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // What the example shows can be started from, for hosts of any number.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/internal/access/keyfile"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/auth/keyfile"
+	"github.com/anodekv/anode/internal/parse"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -25,15 +25,15 @@ const (
 
 // readStored returns the directory file of a node that has taken its name. If the file cannot be
 // read, the node says so when it starts.
-func readStored(dataDir string) (directory.File, bool) {
+func readStored(dataDir string) (metadata.File, bool) {
 	if dataDir == "" {
-		return directory.File{}, false
+		return metadata.File{}, false
 	}
-	b, err := input.ReadFile(filepath.Join(dataDir, directory.FileName), directory.MaxFileBytes)
+	b, err := parse.ReadFile(filepath.Join(dataDir, metadata.FileName), metadata.MaxFileBytes)
 	if err != nil {
-		return directory.File{}, false
+		return metadata.File{}, false
 	}
-	file, err := directory.Decode(b)
+	file, err := metadata.Decode(b)
 	return file, err == nil && file.Name != "" && file.Metadata.Complete()
 }
 
@@ -52,9 +52,9 @@ func (f *File) complete(plain bool) {
 	case found:
 		f.Node = cmp.Or(f.Node, file.Name)
 	case len(f.Join) == 0:
-		at, err := input.HostPort(cmp.Or(string(f.Address), keyfile.DefaultServer), "")
+		at, err := parse.HostPort(cmp.Or(string(f.Address), keyfile.DefaultServer), "")
 		if err != nil { // it is reported as a mistake of address
-			at, _ = input.HostPort(keyfile.DefaultServer, "")
+			at, _ = parse.HostPort(keyfile.DefaultServer, "")
 		}
 		f.Node, f.Cluster, f.Shards, f.Replicas = cmp.Or(f.Node, plainName), cmp.Or(f.Cluster, 1), cmp.Or(f.Shards, plainShards), 1
 		f.Nodes = []Node{{f.Node, at.Host, int(at.Port)}}
@@ -92,7 +92,7 @@ func (f *File) withoutLayout() topology.Topology {
 // addresses reads address and join.
 func (f *File) addresses(m *mistakes) (own string, join []string) {
 	read := func(key, text string) string {
-		a, err := input.HostPort(text, "")
+		a, err := parse.HostPort(text, "")
 		if err == nil && a.Host != "" {
 			_, err = nodeHost(a.Host)
 		}
@@ -125,7 +125,7 @@ func Present(c *server.Config) topology.Topology {
 			return entry.Displaced
 		})
 	}
-	if a, err := input.HostPort(c.Address, ""); err == nil {
+	if a, err := parse.HostPort(c.Address, ""); err == nil {
 		self, known = topology.Node{Name: c.Name, Host: a.Host, Port: a.Port}, true
 	}
 	if known {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 func TestANodeWithoutAFile(t *testing.T) {
@@ -36,9 +36,9 @@ func TestAFileThatCouldFoundNoClusterRestartsANode(t *testing.T) {
 	if _, refused := load(b); err != nil || refused == nil {
 		t.Fatalf("without data: %v, %v", err, refused)
 	}
-	file := directory.File{Name: "a", Metadata: directory.New(&first.Server.Topology)}
-	file.Metadata.AddShard(directory.Shard{Served: true})
-	if err := os.WriteFile(filepath.Join(dir, directory.FileName), file.Encode(), 0o600); err != nil {
+	file := metadata.File{Name: "a", Metadata: metadata.New(&first.Server.Topology)}
+	file.Metadata.AddShard(metadata.Shard{Served: true})
+	if err := os.WriteFile(filepath.Join(dir, metadata.FileName), file.Encode(), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if s, err := load(b); err != nil || !strings.Contains(strings.Join(s.Warnings, ""), "replicas is 3") {
@@ -57,13 +57,13 @@ func TestPortsOfAddedShardsCount(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := directory.File{Name: "a", Metadata: directory.New(&first.Server.Topology)}
-	file.Metadata.AddShard(directory.Shard{Served: true})
+	file := metadata.File{Name: "a", Metadata: metadata.New(&first.Server.Topology)}
+	file.Metadata.AddShard(metadata.Shard{Served: true})
 	for id := wire.ShardID(60); id < 70; id++ {
-		file.Metadata.Shards = append(file.Metadata.Shards, directory.Shard{ID: id, Members: []string{"a"}})
-		file.Metadata.Added = append(file.Metadata.Added, directory.Addition{})
+		file.Metadata.Shards = append(file.Metadata.Shards, metadata.Shard{ID: id, Members: []string{"a"}})
+		file.Metadata.Added = append(file.Metadata.Added, metadata.Addition{})
 	}
-	if err := os.WriteFile(filepath.Join(dir, directory.FileName), file.Encode(), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, metadata.FileName), file.Encode(), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range []string{path, ""} {

@@ -12,10 +12,10 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/anodekv/anode/internal/base/fsync"
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
-	"github.com/anodekv/anode/paxos/wire"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/shard/status"
 )
@@ -76,7 +76,7 @@ func (s *source) recall(f *File) (unset, recalled []string) {
 		if _, err := os.Lstat(path); err != nil || f.DataDir == "" { // the node reports a directory that it cannot use
 			continue
 		}
-		content, err := input.ReadFile(path, input.SmallFile)
+		content, err := parse.ReadFile(path, parse.SmallFile)
 		value := strings.TrimSuffix(string(content), "\n")
 		var read source
 		if read.set(k.key, scalar(value), k.field); err != nil || value == "" || read.err() != nil {
@@ -96,7 +96,7 @@ func (s *Settings) IsSet(key string) bool { return !slices.Contains(s.unset, key
 func (s *Settings) Keep() (err error) {
 	for _, k := range s.file.kept() {
 		path := s.file.keptPath(k.key)
-		switch stored, unread := input.ReadFile(path, input.SmallFile); {
+		switch stored, unread := parse.ReadFile(path, parse.SmallFile); {
 		case k.value == "" && errors.Is(unread, fs.ErrNotExist), string(stored) == k.value+"\n":
 		case k.value == "":
 			err = errors.Join(err, os.Remove(path), fsync.Dir(filepath.Dir(path)))

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -97,10 +97,10 @@ func TestAJoiningNodeLearnsTheStrongestSettings(t *testing.T) {
 // the data directory is only a hint to it.
 func TestAClientAsksTheNodesOfTheDataDirectory(t *testing.T) {
 	dir := t.TempDir()
-	stored := directory.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: []string{"n1"}}},
+	stored := metadata.New(&topology.Topology{Cluster: 1, Map: topology.NewMap(1), Groups: []topology.Shard{{Members: []string{"n1"}}},
 		Nodes: []topology.Node{{Name: "n1", Host: "10.0.0.1", Port: 7000}, {Name: "n5", Host: "10.0.0.5", Port: 7000}}})
 	stored.Bootstrap = 1
-	if err := os.WriteFile(filepath.Join(dir, directory.FileName), (&directory.File{Name: "n5", Metadata: stored}).Encode(), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, metadata.FileName), (&metadata.File{Name: "n5", Metadata: stored}).Encode(), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for lines, want := range map[string]string{

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 // checkNames checks the name and the zone of this node, unless its cluster has stored them. Each
@@ -13,7 +13,7 @@ import (
 func (f *File) checkNames(found *findings) {
 	file, stored := readStored(string(f.DataDir))
 	shards, unread := storedShards(string(f.DataDir))
-	asNew := new(directory.Metadata).CheckNew(f.Node, f.Zone)
+	asNew := new(metadata.Metadata).CheckNew(f.Node, f.Zone)
 	switch {
 	case f.Node == "": // it has been reported
 	case stored:
@@ -25,7 +25,7 @@ func (f *File) checkNames(found *findings) {
 		found.add("%w; if the cluster has the name already, set join", asNew)
 	default:
 		for _, name := range f.names() {
-			if err := rights.CheckSpelling("node", name); err != nil && name != "" {
+			if err := perm.CheckSpelling("node", name); err != nil && name != "" {
 				found.warn("a new cluster cannot begin with this file: %v", err)
 			}
 		}

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anodekv/anode/internal/base/hosts"
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/parse"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -17,7 +17,7 @@ const loopback = "127.0.0.1"
 
 // nodeHost reads the host of a node.
 func nodeHost(text string) (string, error) {
-	host, err := input.Host(text)
+	host, err := parse.Host(text)
 	switch ip, _ := netip.ParseAddr(host); {
 	case hosts.Check(ip) != nil:
 		return "", hosts.ErrLinkLocal
@@ -79,7 +79,7 @@ func (f *File) checkHosts(found *findings) {
 
 // port is a TCP port at which a node listens.
 type port struct {
-	input.Address
+	parse.Address
 	node, use string
 }
 
@@ -92,13 +92,13 @@ func (f *File) checkPorts(found *findings, c *server.Config, redis string) {
 	var all []port
 	top := Present(c) // after a rebalance, the file does not know all shards
 	for _, n := range top.Nodes {
-		all = append(all, port{input.Address{Host: sameHost(n.Host), Port: n.Port}, n.Name, fmt.Sprintf("node %q", n.Name)})
+		all = append(all, port{parse.Address{Host: sameHost(n.Host), Port: n.Port}, n.Name, fmt.Sprintf("node %q", n.Name)})
 		for _, r := range top.ReplicasOn(n.Name) {
 			_, number, _ := top.Endpoint(r)
-			all = append(all, port{input.Address{Host: sameHost(n.Host), Port: number}, n.Name, fmt.Sprintf("shard %d of node %q", r.Group, n.Name)})
+			all = append(all, port{parse.Address{Host: sameHost(n.Host), Port: number}, n.Name, fmt.Sprintf("shard %d of node %q", r.Group, n.Name)})
 		}
 	}
-	taken := map[input.Address]port{}
+	taken := map[parse.Address]port{}
 	for _, p := range all {
 		other, twice := taken[p.Address]
 		if !twice {
@@ -114,11 +114,11 @@ func (f *File) checkPorts(found *findings, c *server.Config, redis string) {
 	}
 	self, _ := top.Node(c.Name)
 	for _, own := range [][2]string{{"admin", c.Admin.Addr}, {"redis", redis}} {
-		a, err := input.HostPort(own[1], "")
+		a, err := parse.HostPort(own[1], "")
 		if err != nil || a.Port == 0 { // it is off, or the system chooses the port
 			continue
 		}
-		p := port{input.Address{Host: sameHost(a.Host), Port: a.Port}, c.Name, own[0]}
+		p := port{parse.Address{Host: sameHost(a.Host), Port: a.Port}, c.Name, own[0]}
 		const twice = "%s is %s, and %s listens at that port, too: choose another one; a node uses its port and one more for each shard"
 		if i := slices.IndexFunc(all, func(other port) bool { return p.meets(other, self) }); i >= 0 {
 			found.add(twice, p.use, a, all[i].use)

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/cmd/anode/internal/certificate"
-	"github.com/anodekv/anode/internal/access/keyfile"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/keyfile"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 const (
@@ -39,7 +39,7 @@ type Redis struct {
 //
 // A server with a key always has a password. Otherwise it would lend its key to all local users.
 func NewRedis(name, addr string, c Client, required bool) (r Redis, err error) {
-	a, err := input.HostPort(addr, "redis")
+	a, err := parse.HostPort(addr, "redis")
 	if err != nil {
 		return r, fmt.Errorf("%s is %q: write host:port, as in %s%s", name, addr, DefaultRedis, cause(err))
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/internal/test/page"
+	"github.com/anodekv/anode/internal/testutil/page"
 )
 
 const docs = "../../../../docs/"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anodekv/anode/bench/lab/sim"
+	"github.com/anodekv/anode/bench/sim"
 )
 
 const (
@@ -52,7 +52,7 @@ func TestSeedsDrawEverySetting(t *testing.T) {
 	drawn, all := drawnKeys(drawnSettings()), defaults()
 	for key := range all {
 		if slices.Contains(drawn, key) == (notDrawn[key] != "") {
-			t.Errorf("%s must either be drawn in bench/lab/sim/settings.go, or have a reason in notDrawn", key)
+			t.Errorf("%s must either be drawn in bench/sim/settings.go, or have a reason in notDrawn", key)
 		}
 	}
 	for key := range notDrawn {

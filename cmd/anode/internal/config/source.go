@@ -15,7 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/anodekv/anode/cmd/anode/internal/words"
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/parse"
 )
 
 // source has the settings of a file, of the environment and of flags, as they are written. Flags
@@ -37,10 +37,10 @@ func newSource(path string, flags map[string]string, known []string) (*source, e
 	if path == "" {
 		return s, nil
 	}
-	name, err := input.Path(path)
+	name, err := parse.Path(path)
 	var b []byte
 	if err == nil {
-		b, err = input.ReadFile(name, maxFileBytes)
+		b, err = parse.ReadFile(name, maxFileBytes)
 	}
 	var root *yaml.Node
 	if err == nil {
@@ -64,7 +64,7 @@ var tabBeforeNothing = regexp.MustCompile(`(?m)^ *\t[ \t]*(#|\r?$)`)
 
 // parse returns the first document of a file.
 func (s *source) parse(file []byte) (*yaml.Node, error) {
-	text, err := input.Text(file)
+	text, err := parse.Text(file)
 	if err != nil {
 		return nil, err
 	}
@@ -176,7 +176,7 @@ func scalar(text string) *yaml.Node {
 
 // variable returns the value of a variable, or nil. An empty variable is not set.
 func variable(name string) *yaml.Node {
-	if value := os.Getenv(name); input.Word(value) != "" {
+	if value := os.Getenv(name); parse.Word(value) != "" {
 		return scalar(value)
 	}
 	return nil

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/history"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"

@@ -14,11 +14,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/anodekv/anode/internal/access/keyfile"
-	"github.com/anodekv/anode/internal/base/hosts"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/keyfile"
+	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/offload"
 )
@@ -92,7 +92,7 @@ func (l *Listener) config() (cfg local.Config, err error) {
 		return cfg, err
 	}
 	end := 1 << 16
-	if !input.Off(l.Admin) {
+	if !parse.Off(l.Admin) {
 		host, port, err := splitHostPort("admin", l.Admin, l.Nodes)
 		if err != nil {
 			return cfg, err
@@ -143,7 +143,7 @@ func (l *Listener) createKeys() error {
 
 // splitHostPort reads an address that is the first of several ports.
 func splitHostPort(flag, addr string, ports int) (host string, port int, err error) {
-	a, err := input.HostPort(addr, "")
+	a, err := parse.HostPort(addr, "")
 	host, port = a.Host, int(a.Port)
 	if ip, _ := netip.ParseAddr(host); flag == "listen" && hosts.Check(ip) != nil {
 		return "", 0, fmt.Errorf("--listen is %q: %w", addr, hosts.ErrLinkLocal)

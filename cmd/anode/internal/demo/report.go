@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bench/history"
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // Report is the result of a demo.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 func TestWhatOtherMachinesCanDo(t *testing.T) {

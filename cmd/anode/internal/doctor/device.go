@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/bpf"
-	"github.com/anodekv/anode/internal/base/hostnet"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/hostnet"
+	"github.com/anodekv/anode/internal/printable"
 )
 
 // frameBytes is the size of the headers in a packet: IP, UDP and the frame. The MTU does not

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/words"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/server"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bpf"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/server"
 )
 

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/bpf"
-	"github.com/anodekv/anode/internal/base/hosts"
-	"github.com/anodekv/anode/internal/base/volatile"
-	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/volatile"
 )
 
 // Machine gives the checks access to a machine. [This] is the real one.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/anodekv/anode/bpf"
 	"github.com/anodekv/anode/cmd/anode/internal/adminclient"
-	"github.com/anodekv/anode/internal/base/hosts"
+	"github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 )

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/internal/transport"
 )
 
 // probeTimeout limits how long to wait for the answers of a member.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/paxos/transport"
+	"github.com/anodekv/anode/internal/transport"
 )
 
 func TestPathsToMembers(t *testing.T) {

@@ -3,7 +3,7 @@ package doctor
 import (
 	"net/netip"
 
-	"github.com/anodekv/anode/internal/base/hostnet"
+	"github.com/anodekv/anode/internal/hostnet"
 )
 
 func route(from, to netip.Addr) (Route, error) {

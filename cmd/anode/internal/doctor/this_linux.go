@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/internal/base/hostnet"
+	"github.com/anodekv/anode/internal/hostnet"
 )
 
 // The questions of linux/ethtool.h that need one word for an answer. They are the old ones, which

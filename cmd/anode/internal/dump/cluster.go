@@ -13,14 +13,14 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/cmd/anode/internal/spool"
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/base/fsync"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 // progressKeys is after how many keys the progress is reported.
@@ -40,7 +40,7 @@ type Dump struct {
 	// Incomplete includes shards without a leader, as far as a node still has their data.
 	Incomplete bool
 	// Users, if set, go into the dump.
-	Users    *rights.Table
+	Users    *perm.Table
 	Progress io.Writer
 	// Waiting, if set, is told for which replicas the dump waits.
 	Waiting io.Writer
@@ -86,7 +86,7 @@ func name(file, path string, link func(from, to string) error) error {
 func (d *Dump) To(ctx context.Context, stream io.Writer) (s Summary, err error) {
 	var copies []client.Copy
 	if d.Incomplete {
-		if copies, err = d.DB.Copies(link.WithWaiting(ctx, d.waitsFor)); err != nil {
+		if copies, err = d.DB.Copies(private.WithWaiting(ctx, d.waitsFor)); err != nil {
 			return s, err
 		}
 	}
@@ -124,7 +124,7 @@ func (d *Dump) waitsFor(replicas []string) {
 // After a load, the shard gets the same time again to elect a leader.
 func (d *Dump) awaitStall(ctx context.Context, stalled *time.Timer) {
 	for loaded := false; wait.For(ctx, stalled.C); stalled.Reset(d.Timeout) {
-		loading := link.Client(d.DB).Loading(ctx)
+		loading := private.Client(d.DB).Loading(ctx)
 		if len(loading) > 0 {
 			d.waitsFor(loading)
 		} else if !loaded {
@@ -147,10 +147,10 @@ func (d *Dump) write(ctx context.Context, copies []client.Copy, stream io.Writer
 	if err != nil {
 		return s, explain(ctx, err)
 	}
-	head := Head{Cluster: d.DB.Cluster(), Shards: countOwners(link.Client(d.DB).Layout()), Time: snapshot.Time().UnixNano()}
+	head := Head{Cluster: d.DB.Cluster(), Shards: countOwners(private.Client(d.DB).Layout()), Time: snapshot.Time().UnixNano()}
 	for _, c := range copies {
 		i := Incomplete{Shard: c.Shard, Node: c.Node, Until: c.Time.UnixNano()}
-		if f := link.Client(d.DB).Layout().Entry(wire.ShardID(c.Shard)); len(f.Sources) > 0 && len(f.Slots) > 0 && link.PositionOf(c).Op < f.Version {
+		if f := private.Client(d.DB).Layout().Entry(wire.ShardID(c.Shard)); len(f.Sources) > 0 && len(f.Slots) > 0 && private.PositionOf(c).Op < f.Version {
 			i.Slots = f.Slots.String()
 		}
 		head.Incomplete = append(head.Incomplete, i)

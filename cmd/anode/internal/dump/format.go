@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/auth/perm"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -23,7 +23,7 @@ const (
 	// maxBody limits a frame: a block that is almost full, and the largest pair.
 	maxBody = blockBytes + txn.MaxValueBytes + 2*txn.MaxKeyBytes
 	// maxHead limits the first frame, which can have all users.
-	maxHead = rights.MaxRecords * 2 * rights.MaxPrefixBytes
+	maxHead = perm.MaxRecords * 2 * perm.MaxPrefixBytes
 	// headBytes and sumBytes are the sizes before and after each body.
 	headBytes = 5
 	sumBytes  = 4
@@ -53,12 +53,12 @@ type Head struct {
 	// Incomplete are the shards that had no leader.
 	Incomplete []Incomplete
 	// Users is nil if the dump was taken without them.
-	Users []rights.Encoded
+	Users []perm.Encoded
 }
 
 // SetUsers adds the users to the head.
-func (h *Head) SetUsers(t rights.Table) {
-	h.Users = []rights.Encoded{}
+func (h *Head) SetUsers(t perm.Table) {
+	h.Users = []perm.Encoded{}
 	for r := range t.All() {
 		h.Users = append(h.Users, r.Encoded())
 	}

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/wait"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // AbandonHint says how to give up a restore.
@@ -38,7 +38,7 @@ func readGates(ctx context.Context, db *client.Client, timeout time.Duration) (*
 	level, err := risenLevel(ctx, db)
 	g := &gates{db: db, timeout: timeout, level: level}
 	if err == nil && g.exist() {
-		g.restore, g.wasClosed, err = link.Client(db).LastRestore(ctx)
+		g.restore, g.wasClosed, err = private.Client(db).LastRestore(ctx)
 	}
 	return g, err
 }
@@ -51,7 +51,7 @@ const riseTime, risePoll = 2 * time.Second, 20 * time.Millisecond
 // rise.
 func risenLevel(ctx context.Context, db *client.Client) (wire.Level, error) {
 	for until := time.Now().Add(riseTime); ; wait.Sleep(ctx, risePoll) {
-		level, err := link.Client(db).Level(ctx)
+		level, err := private.Client(db).Level(ctx)
 		if err != nil || level >= feature.Gate || time.Now().After(until) {
 			return level, err
 		}
@@ -74,7 +74,7 @@ func (g *gates) set(ctx context.Context, closed bool) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, g.timeout)
 	defer cancel()
-	return link.Client(g.db).SetGate(ctx, g.restore, closed)
+	return private.Client(g.db).SetGate(ctx, g.restore, closed)
 }
 
 // Abandon opens the shards that a restore has closed, and reports whether there were any. If that

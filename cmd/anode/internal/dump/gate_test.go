@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/paxos/feature"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -70,7 +70,7 @@ func (c *resharded) wantClosed(when string) {
 		errs = append(errs, err, c.db.Put(ctx, movedKey(i), nil))
 	}
 	for i, err := range errs {
-		if !errors.Is(err, link.ErrRestoring) || !errors.Is(err, client.ErrUnavailable) {
+		if !errors.Is(err, private.ErrRestoring) || !errors.Is(err, client.ErrUnavailable) {
 			c.t.Fatalf("%s, call %d: %v", when, i, err)
 		}
 	}
@@ -143,7 +143,7 @@ func TestARestoreWarnsBelowTheLevelOfGates(t *testing.T) {
 	if _, err := r.Run(t.Context()); err != nil || !strings.Contains(warning, "let no clients in") {
 		t.Fatalf("%v, warning %q", err, warning)
 	}
-	if err := link.Client(r.DB).SetGate(t.Context(), 1, true); !errors.Is(err, client.ErrUnsupported) {
+	if err := private.Client(r.DB).SetGate(t.Context(), 1, true); !errors.Is(err, client.ErrUnsupported) {
 		t.Errorf("a call that needs a level above the pinned one: %v", err)
 	}
 	c.dump(false, "a", nil)

@@ -16,9 +16,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/txn/slots"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 // The keys of a resharded cluster fill several pages of a scan, and several blocks of a dump.

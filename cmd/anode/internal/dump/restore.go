@@ -15,11 +15,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/internal/client/link"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 const (
@@ -164,7 +164,7 @@ func (r *Restore) write(ctx context.Context, selected slots.Set) error {
 // awaitOwners waits until all shards have confirmed their slots, if some have ever moved. After an
 // accepted loss, a shard takes back those that it had released and that nobody has taken.
 func (r *Restore) awaitOwners(ctx context.Context) error {
-	if !hasMoved(link.Client(r.DB).Layout()) {
+	if !hasMoved(private.Client(r.DB).Layout()) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
@@ -186,7 +186,7 @@ func hasMoved(l *slots.Layout) bool {
 
 // slotsOf returns the present slots of a shard, if the dump can be one of its cluster.
 func (r *Restore) slotsOf(id uint32) (slots.Set, error) {
-	l := link.Client(r.DB).Layout()
+	l := private.Client(r.DB).Layout()
 	owned, all, owners := l.Entry(wire.ShardID(id)).Slots, uint32(l.Shards()), countOwners(l)
 	resharded := all != l.Bootstrap().Shards || hasMoved(l)
 	switch {
@@ -204,7 +204,7 @@ func (r *Restore) slotsOf(id uint32) (slots.Set, error) {
 // CheckEmpty returns an error if a cluster has keys, or if another restore has not ended.
 func CheckEmpty(ctx context.Context, db *client.Client, timeout time.Duration) error {
 	err := checkNoKeys(ctx, db, timeout)
-	if errors.Is(err, link.ErrRestoring) {
+	if errors.Is(err, private.ErrRestoring) {
 		return errUnfinished
 	}
 	return err
@@ -244,7 +244,7 @@ func (r *Restore) interrupted(ctx context.Context, err error, closed bool) error
 			progress, conflict, abandon)
 	case ctx.Err() != nil:
 		err = ctx.Err()
-	case errors.Is(err, link.ErrOtherRestore), errors.Is(err, link.ErrRestoring):
+	case errors.Is(err, private.ErrOtherRestore), errors.Is(err, private.ErrRestoring):
 		return fmt.Errorf("%s: %v\nHint: `anode status` says whether a restore has to be resumed", progress, err)
 	}
 	again := "anode restore --resume " + r.Flags + printable.Operands(r.File.name)
@@ -368,7 +368,7 @@ func (w *restorer) writeBatch(ctx context.Context, pairs []client.Pair) error {
 			return nil
 		}
 		again := errors.Is(err, client.ErrOutcomeUnknown) || errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrOverloaded)
-		if !again || errors.Is(err, link.ErrRestoring) || try == tries || ctx.Err() != nil {
+		if !again || errors.Is(err, private.ErrRestoring) || try == tries || ctx.Err() != nil {
 			return err
 		}
 	}

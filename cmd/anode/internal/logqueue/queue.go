@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (

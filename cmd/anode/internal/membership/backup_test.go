@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/shard/backupage"
+	"github.com/anodekv/anode/shard/backupage"
 )
 
 func TestPlansAndStatusKnowTheBackups(t *testing.T) {

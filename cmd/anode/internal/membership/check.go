@@ -8,12 +8,12 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/server"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 const (
@@ -83,7 +83,7 @@ func (s State) checkMoves(p *Proposal, q Request) error {
 			continue
 		}
 		down := s.down(wire.ShardID(m.Shard))
-		all := slices.Concat(directory.Steps(m.Members, m.Wanted, down)...)
+		all := slices.Concat(metadata.Steps(m.Members, m.Wanted, down)...)
 		if waits := except(down, except(down, all)); len(waits) > 0 {
 			held, needed = append(held, m.Shard), append(needed, except(waits, needed)...)
 		}
@@ -181,7 +181,7 @@ func (s State) checkDurability(p *Proposal) error {
 // checkSize refuses a plan with which the directory would outgrow its frame. The nodes could then
 // neither exchange it nor restart.
 func (s State) checkSize(p *Proposal) error {
-	f := directory.File{Metadata: s.Metadata.Clone()}
+	f := metadata.File{Metadata: s.Metadata.Clone()}
 	f.Metadata.Plan = p.Plan
 	for _, m := range p.Moves {
 		if len(strings.Join(m.Wanted, " ")) > len(strings.Join(m.Members, " ")) {
@@ -189,7 +189,7 @@ func (s State) checkSize(p *Proposal) error {
 		}
 	}
 	growByPlan(&f.Metadata)
-	if size := len(f.Encode()) + 2*directory.NewsBytes; size > wire.MaxBody { // twice, for epochs and addresses that grow
+	if size := len(f.Encode()) + 2*metadata.NewsBytes; size > wire.MaxBody { // twice, for epochs and addresses that grow
 		return printable.Errorf("the lists of nodes, members and slots, with the plan, would take %d bytes, more than the %d of one frame\n"+
 			"Hint: use shorter names of nodes, fewer replicas or fewer shards", size, wire.MaxBody)
 	}

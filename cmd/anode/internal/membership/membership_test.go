@@ -11,17 +11,17 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/paxos/feature"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
 // world is a cluster whose nodes are named by letters. The first member of a shard that runs leads
 // it. Each shard has 100 MB of data.
 type world struct {
-	directory.Metadata
+	metadata.Metadata
 	silent string
 	// edit changes the reports of nodes.
 	edit map[string]func(*client.NodeStatus)
@@ -35,7 +35,7 @@ func newWorld(nodes string, shards ...string) *world {
 	for _, members := range shards {
 		top.Groups = append(top.Groups, topology.Shard{Members: strings.Split(members, "")})
 	}
-	return &world{Metadata: directory.New(&top), edit: map[string]func(*client.NodeStatus){}}
+	return &world{Metadata: metadata.New(&top), edit: map[string]func(*client.NodeStatus){}}
 }
 
 func (w *world) down(nodes string) *world { w.silent = nodes; return w }
@@ -68,7 +68,7 @@ func (w *world) after(q Request) *world {
 
 // step lets a shard take its next step.
 func (w *world) step(g wire.ShardID) *world {
-	w.Shards[g].Members = directory.Step(w.Shards[g].Members, w.Wanted(g), strings.Split(w.silent, ""))
+	w.Shards[g].Members = metadata.Step(w.Shards[g].Members, w.Wanted(g), strings.Split(w.silent, ""))
 	return w
 }
 
@@ -99,7 +99,7 @@ func (w *world) report(name string) *status.Node {
 		if len(up) >= wire.Majority(len(entry.Members)) {
 			r.Led, r.Serving, r.Leader = true, up[0] == name, uint8(slices.Index(entry.Members, up[0]))
 		}
-		if wanted := w.Wanted(entry.ID); !directory.SameMembers(entry.Members, wanted) {
+		if wanted := w.Wanted(entry.ID); !metadata.SameMembers(entry.Members, wanted) {
 			r.Change = status.Change{Wanted: wanted, Waits: status.WaitCopy, Nodes: except(wanted, entry.Members)}
 		}
 		n.Replicas, n.Data = append(n.Replicas, r), n.Data+r.Memory
@@ -117,7 +117,7 @@ func replicas(n int) Request { return Request{Action: Rebalance, Replicas: n} }
 // five.
 func manyShards() *world {
 	w := newWorld("abcde", slices.Repeat([]string{"abc"}, 8)...)
-	for f := (directory.File{Metadata: w.Metadata}); len(f.Encode()) < wire.MaxBody-2*directory.NewsBytes-100; {
+	for f := (metadata.File{Metadata: w.Metadata}); len(f.Encode()) < wire.MaxBody-2*metadata.NewsBytes-100; {
 		w.Nodes[0].Host += strings.Repeat("h", 20)
 	}
 	return w
@@ -230,7 +230,7 @@ func TestNoStepGivesAZoneAMajority(t *testing.T) {
 	for _, zones := range []string{"xyzxy", "xyzyx"} {
 		w := newWorld("abcde", "abc", "bca", "cba").zones(zones).after(request(Drain, "a b"))
 		for _, entry := range w.Shards {
-			for _, step := range directory.Steps(entry.Members, w.Wanted(entry.ID), nil) {
+			for _, step := range metadata.Steps(entry.Members, w.Wanted(entry.ID), nil) {
 				seen := map[byte]bool{}
 				for _, name := range step {
 					seen[zones[name[0]-'a']] = true
@@ -255,7 +255,7 @@ func TestARemovedNodeIsNoLongerDrained(t *testing.T) {
 // cancelled returns what is wrong after a cancel, if a step was decided before it.
 func cancelled() string {
 	w := newWorld("abcde", "abc").after(request(Drain, "a e"))
-	decided := directory.Step(w.Shards[0].Members, w.Wanted(0), nil)
+	decided := metadata.Step(w.Shards[0].Members, w.Wanted(0), nil)
 	w.after(request(Cancel, "")).Shards[0].Members = decided
 	if !slices.Equal(w.Wanted(0), decided) || !slices.Equal(w.Plan.Drained, []string{"e"}) {
 		return fmt.Sprintf("the shard has %v, and the plan is %+v", decided, w.Plan)

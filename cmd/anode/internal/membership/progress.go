@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 const (
@@ -104,7 +104,7 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 		if seen.Move != nil && d.Awaited(wire.ShardID(seen.Move.Target)).Overlaps(d.SlotsOf(g).Slots) { // or the report is older than the facts
 			sent += seen.Move.Bytes
 		}
-		m.members[g] = m.members[g] || i < len(d.Shards) && !directory.SameMembers(d.Shard(g).Members, d.Wanted(g)) || seen.Change != nil
+		m.members[g] = m.members[g] || i < len(d.Shards) && !metadata.SameMembers(d.Shard(g).Members, d.Wanted(g)) || seen.Change != nil
 		if m.members[g] || moves || i >= len(d.Shards) {
 			m.shards[g] = true
 		}
@@ -147,7 +147,7 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 // directory says so when a majority has entered. Until the rest has, it survives fewer failures.
 func (s State) changed(g wire.ShardID) bool {
 	entry, seen := s.Metadata.Shard(g), s.seen(g)
-	return directory.SameMembers(entry.Members, s.Metadata.Wanted(g)) && directory.SameMembers(entry.Members, seen.Members()) &&
+	return metadata.SameMembers(entry.Members, s.Metadata.Wanted(g)) && metadata.SameMembers(entry.Members, seen.Members()) &&
 		seen.Serves() && seen.Change == nil &&
 		!slices.ContainsFunc(seen.Replicas, func(r overview.Replica) bool { return !r.TakesPart() && s.answers(r.Node) })
 }
@@ -162,7 +162,7 @@ func (s State) settled() bool {
 // work returns what is left to do for a shard, in bytes.
 func (s State) work(g wire.ShardID) float64 {
 	entry, seen := s.Metadata.Shard(g), s.seen(g)
-	left := float64(copies(entry.Members, directory.Steps(entry.Members, s.Metadata.Wanted(g), s.down(g))))
+	left := float64(copies(entry.Members, metadata.Steps(entry.Members, s.Metadata.Wanted(g), s.down(g))))
 	if seen.Change != nil {
 		for _, c := range seen.Change.Copies {
 			if !slices.Contains(entry.Members, c.Node) {

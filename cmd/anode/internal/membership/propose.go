@@ -9,9 +9,9 @@ import (
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
 	"github.com/anodekv/anode/cmd/anode/internal/words"
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 // Action is what a command does.
@@ -75,7 +75,7 @@ type Proposal struct {
 	New bool `json:"new"`
 
 	// Plan has the counter and ID of the plan that it replaces.
-	Plan directory.Plan `json:"-"`
+	Plan metadata.Plan `json:"-"`
 }
 
 // Move is the change of one shard's members.
@@ -148,7 +148,7 @@ func Propose(s State, q Request) (*Proposal, error) {
 }
 
 // applied returns a directory with the plan in the place of its own.
-func (p *Proposal) applied(d *directory.Metadata) *directory.Metadata {
+func (p *Proposal) applied(d *metadata.Metadata) *metadata.Metadata {
 	next := *d
 	next.Plan = p.Plan
 	return &next
@@ -181,18 +181,18 @@ func (s State) named(q Request) (names []string, err error) {
 }
 
 // plan asks the planner, and explains why there is no plan.
-func (s State) plan(q Request, drained []string) (directory.Plan, error) {
+func (s State) plan(q Request, drained []string) (metadata.Plan, error) {
 	var down []string
 	for _, n := range s.Metadata.Nodes {
 		if !n.Removed && !slices.Contains(drained, n.Name) && !s.answers(n.Name) {
 			down = append(down, n.Name)
 		}
 	}
-	plan, err := s.Metadata.NextPlan(directory.Wish{Shards: q.Shards, Replicas: q.Replicas, Even: q.Action == Rebalance, Drained: drained, Down: down})
-	if few, ok := errors.AsType[*directory.TooFewError](err); ok {
+	plan, err := s.Metadata.NextPlan(metadata.Wish{Shards: q.Shards, Replicas: q.Replicas, Even: q.Action == Rebalance, Drained: drained, Down: down})
+	if few, ok := errors.AsType[*metadata.TooFewError](err); ok {
 		return plan, s.tooFew(q, few, except(down, few.Nodes), except(drained, q.Nodes))
 	}
-	if single, ok := errors.AsType[*directory.SingleError](err); ok {
+	if single, ok := errors.AsType[*metadata.SingleError](err); ok {
 		if len(single.Members) > 1 {
 			return plan, errors.New("a shard cannot go back to one replica, because a majority of its members must stay in each step\n" +
 				"Hint: keep three replicas, or dump the data and restore it into a new cluster")
@@ -231,7 +231,7 @@ func (s State) pairZones(members, wanted []string) {
 	}
 }
 
-func (s State) tooFew(q Request, e *directory.TooFewError, down, drained []string) error {
+func (s State) tooFew(q Request, e *metadata.TooFewError, down, drained []string) error {
 	text := fmt.Sprintf("%d replicas need %[1]d nodes, and the plan would have %d", e.Replicas, len(e.Nodes))
 	if len(e.Nodes) > 0 {
 		text += ": " + nodeList(e.Nodes)
@@ -254,25 +254,25 @@ func (s State) tooFew(q Request, e *directory.TooFewError, down, drained []strin
 func (p *Proposal) describe(s State) {
 	d := s.Metadata
 	next := p.applied(d)
-	p.New = !directory.SameMembers(p.Plan.Drained, d.Plan.Drained) || !SameSlots(&p.Plan, &d.Plan) && (d.Resharding() || next.Resharding())
+	p.New = !metadata.SameMembers(p.Plan.Drained, d.Plan.Drained) || !SameSlots(&p.Plan, &d.Plan) && (d.Resharding() || next.Resharding())
 	if p.Action == Rebalance {
 		p.Resharding = s.resharding(next)
 	}
 	for entry := range d.Live() {
 		g, wanted := entry.ID, next.Wanted(entry.ID)
-		p.New = p.New || !directory.SameMembers(wanted, d.Wanted(entry.ID))
-		if directory.SameMembers(entry.Members, wanted) {
+		p.New = p.New || !metadata.SameMembers(wanted, d.Wanted(entry.ID))
+		if metadata.SameMembers(entry.Members, wanted) {
 			continue
 		}
 		m := Move{Shard: uint32(g), Members: entry.Members, Wanted: wanted, Bytes: s.seen(g).Bytes}
-		steps := directory.Steps(m.Members, wanted, s.down(g))
+		steps := metadata.Steps(m.Members, wanted, s.down(g))
 		m.Steps = len(steps)
 		p.Moves = append(p.Moves, m)
 		n := copies(m.Members, steps)
 		p.Copies, p.Bytes = p.Copies+n, p.Bytes+int64(n)*m.Bytes
 	}
 	staying := next.Staying()
-	p.New = p.New || slices.ContainsFunc(staying, func(g wire.ShardID) bool { return !directory.SameMembers(next.Wanted(g), d.Wanted(g)) })
+	p.New = p.New || slices.ContainsFunc(staying, func(g wire.ShardID) bool { return !metadata.SameMembers(next.Wanted(g), d.Wanted(g)) })
 	for _, name := range overview.Sorted(names(d)) {
 		n, _ := d.Node(name)
 		l := Load{Node: name, Zone: n.Zone, Now: s.replicas(name)}
@@ -294,7 +294,7 @@ func (p *Proposal) describe(s State) {
 }
 
 // note adds what an operator may not expect of the plan.
-func (p *Proposal) note(s State, next *directory.Metadata) {
+func (p *Proposal) note(s State, next *metadata.Metadata) {
 	var weaker, single []uint32
 	crowded := map[string][]uint32{}
 	for _, g := range next.Staying() {
@@ -345,17 +345,17 @@ func (p *Proposal) note(s State, next *directory.Metadata) {
 
 // Replaced reports whether the directory has a later plan that no longer does what the proposal was
 // for. One that drains more nodes still drains these, and still moves these slots.
-func (p *Proposal) Replaced(d *directory.Metadata) bool {
+func (p *Proposal) Replaced(d *metadata.Metadata) bool {
 	if p.Resharding != nil && len(p.Moves) == 0 || len(p.Nodes) == 0 && !SameSlots(&p.Plan, &d.Plan) {
 		return !SameSlots(&p.Plan, &d.Plan)
 	}
 	mine := p.applied(d)
-	return slices.ContainsFunc(slices.Collect(d.Live()), func(entry directory.Shard) bool {
+	return slices.ContainsFunc(slices.Collect(d.Live()), func(entry metadata.Shard) bool {
 		wanted := d.Wanted(entry.ID)
 		if len(p.Nodes) > 0 {
 			return len(except(p.Nodes, wanted)) < len(p.Nodes)
 		}
-		return !directory.SameMembers(wanted, mine.Wanted(entry.ID))
+		return !metadata.SameMembers(wanted, mine.Wanted(entry.ID))
 	}) || slices.ContainsFunc(except(p.Nodes, d.Plan.Drained), func(name string) bool {
 		n, _ := d.Node(name)
 		return !n.Removed

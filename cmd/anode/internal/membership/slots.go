@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/metadata"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 // Resharding is what a plan does to shards and slots.
@@ -35,7 +35,7 @@ type Share struct {
 }
 
 // resharding describes what the plan of a directory has yet to do, or returns nil for nothing.
-func (s State) resharding(next *directory.Metadata) *Resharding {
+func (s State) resharding(next *metadata.Metadata) *Resharding {
 	if !next.Resharding() {
 		return nil
 	}
@@ -95,10 +95,10 @@ func (r *Resharding) summary() string {
 func shardCount(n int) string { return fmt.Sprint(n, overview.Plural(n, " shard", " shards")) }
 
 // SameSlots reports whether two plans want the same slots.
-func SameSlots(a, b *directory.Plan) bool { return slices.EqualFunc(a.Slots, b.Slots, slots.Set.Equal) }
+func SameSlots(a, b *metadata.Plan) bool { return slices.EqualFunc(a.Slots, b.Slots, slots.Set.Equal) }
 
 // noteSlots adds what an operator has to know about the number of shards.
-func (p *Proposal) noteSlots(s State, q Request, next *directory.Metadata) {
+func (p *Proposal) noteSlots(s State, q Request, next *metadata.Metadata) {
 	shards, replicas := len(next.Staying()), len(next.Wanted(0))
 	nodes, cores := len(except(names(next), p.Plan.Drained)), s.cores(p.Plan.Drained)
 	if cores > 0 {
@@ -154,7 +154,7 @@ func (s State) cores(drained []string) (sum int) {
 
 // Unreachable returns an error if a shard has removed itself just before it heard that the plan
 // gives it slots.
-func (p *Proposal) Unreachable(d *directory.Metadata) error {
+func (p *Proposal) Unreachable(d *metadata.Metadata) error {
 	for g, wanted := range p.Plan.Slots {
 		if p.Resharding != nil && len(wanted) > 0 && d.Slots.Removed(wire.ShardID(g)) {
 			return fmt.Errorf("shard %d was empty, and was removed before it heard of the plan\nHint: run 'anode rebalance --shards %d' again", g, p.Resharding.Wanted)

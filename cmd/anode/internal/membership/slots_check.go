@@ -7,11 +7,11 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/metadata"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -56,7 +56,7 @@ func (s State) checkSlots(p *Proposal) error {
 
 // checkSlotRoom refuses a plan for whose shards a node has no room. Those that become empty stay
 // for a while, and each replica leaves less room for data.
-func (s State) checkSlotRoom(n *overview.Node, next *directory.Metadata) error {
+func (s State) checkSlotRoom(n *overview.Node, next *metadata.Metadata) error {
 	var now, final, arriving slots.Set
 	added := 0
 	for g, set := range next.FinalSlots() {
@@ -95,7 +95,7 @@ func (s State) checkSlotRoom(n *overview.Node, next *directory.Metadata) error {
 }
 
 // growByPlan adds the facts that shards publish while they carry out the plan, at their largest.
-func growByPlan(d *directory.Metadata) {
+func growByPlan(d *metadata.Metadata) {
 	if !d.Resharding() {
 		return
 	}
@@ -124,7 +124,7 @@ type Port struct {
 }
 
 // NewPorts returns the ports of the shards that this plan is the first to add.
-func (p *Proposal) NewPorts(d *directory.Metadata) (ports []Port) {
+func (p *Proposal) NewPorts(d *metadata.Metadata) (ports []Port) {
 	for g := max(len(d.Shards), len(d.Plan.Slots)); g < len(p.Plan.Slots); g++ {
 		for _, name := range p.Plan.Members[g] {
 			if n, _ := d.Node(name); n.IP.IsValid() {

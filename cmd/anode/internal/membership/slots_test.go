@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/txn/slots"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 func shards(n int) Request { return Request{Action: Rebalance, Shards: n} }

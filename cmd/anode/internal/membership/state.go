@@ -4,14 +4,14 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 // State is a cluster at one moment.
 type State struct {
-	Metadata *directory.Metadata
+	Metadata *metadata.Metadata
 	Cluster  *overview.Cluster
 }
 
@@ -19,7 +19,7 @@ type State struct {
 func (s State) seen(g wire.ShardID) *overview.Shard { return s.Cluster.Shard(uint32(g)) }
 
 // names returns the nodes of a directory.
-func names(d *directory.Metadata) (all []string) {
+func names(d *metadata.Metadata) (all []string) {
 	for _, n := range d.Topology().Nodes {
 		all = append(all, n.Name)
 	}

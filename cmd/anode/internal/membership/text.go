@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/printable"
 )
 
 // Lines returns the proposal as an operator reads it.

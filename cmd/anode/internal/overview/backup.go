@@ -3,8 +3,8 @@ package overview
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/shard/backupage"
 	"github.com/anodekv/anode/shard/admin"
+	"github.com/anodekv/anode/shard/backupage"
 )
 
 // causeNoBackup is a cause that no node reports, because each knows only of its own backup.

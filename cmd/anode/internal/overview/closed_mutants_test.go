@@ -5,7 +5,7 @@ package overview
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/mutant"
+	"github.com/anodekv/anode/internal/testutil/mutant"
 )
 
 func TestClosedMutants(t *testing.T) {

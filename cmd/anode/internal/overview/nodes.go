@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/status"
 )
 

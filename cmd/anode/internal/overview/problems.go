@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/printable"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn/topology"

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/printable"
 )
 
 // maxRows is how many users, hosts, busy keys and contended keys a screen shows at most.

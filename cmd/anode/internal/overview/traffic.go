@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/shard/status"
-	"github.com/anodekv/anode/txn/twopc/leader"
+	"github.com/anodekv/anode/txn/leader"
 )
 
 // sameReport is less than the time between two reports of a node, and more than the error of that

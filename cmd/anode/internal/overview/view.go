@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/status"
+	"github.com/anodekv/anode/txn/metadata"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -184,7 +184,7 @@ func newNode(at topology.Node, r client.NodeStatus) Node {
 	}
 	r.Node = cmp.Or(r.Node, &status.Node{})
 	n := Node{Node: at.Name, report: r}
-	if at.Host != (directory.Node{Name: at.Name, Displaced: true}).Node().Host {
+	if at.Host != (metadata.Node{Name: at.Name, Displaced: true}).Node().Host {
 		n.Address = net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port)))
 	}
 	if r.Err != nil {

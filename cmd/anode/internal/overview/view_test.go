@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn/topology"
 )

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/anodekv/anode/internal/base/fsync"
+	"github.com/anodekv/anode/internal/fsync"
 )
 
 // runAsVariable names the environment variable with the user and group of the node, such as

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/parse"
 )
 
 const requestTime = 15 * time.Second
@@ -26,11 +26,11 @@ type API struct {
 // NewAPI returns a client of the server at host:port. account is a directory with the files of a
 // service account: ca.crt, namespace and token.
 func NewAPI(addr, account string) (*API, error) {
-	namespace, err := input.ReadFile(filepath.Join(account, "namespace"), input.SmallFile)
+	namespace, err := parse.ReadFile(filepath.Join(account, "namespace"), parse.SmallFile)
 	if err != nil {
 		return nil, err
 	}
-	authority, err := input.ReadFile(filepath.Join(account, "ca.crt"), input.SmallFile)
+	authority, err := parse.ReadFile(filepath.Join(account, "ca.crt"), parse.SmallFile)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +114,7 @@ func (e *statusError) Error() string {
 }
 
 func (a *API) call(ctx context.Context, method, group, resource string, body []byte, result any) error {
-	token, err := input.ReadFile(filepath.Join(a.account, "token"), input.SmallFile) // the kubelet renews it
+	token, err := parse.ReadFile(filepath.Join(a.account, "token"), parse.SmallFile) // the kubelet renews it
 	if err != nil {
 		return err
 	}

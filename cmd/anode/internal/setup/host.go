@@ -17,11 +17,11 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/cmd/anode/internal/config"
-	"github.com/anodekv/anode/internal/access/keyfile"
-	"github.com/anodekv/anode/internal/base/fsync"
-	"github.com/anodekv/anode/internal/base/hosts"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/base/printable"
+	"github.com/anodekv/anode/internal/auth/keyfile"
+	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/hosts"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/printable"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -56,7 +56,7 @@ type Host struct {
 // returns the fewest that give each host a replica: more only help a leader whose core is full.
 func (h *Host) DefaultShards(dir string) int {
 	var present struct{ Shards int }
-	text, _ := input.ReadFile(filepath.Join(dir, "anode.yaml"), input.SmallFile) // Write reports a file that is wrong
+	text, _ := parse.ReadFile(filepath.Join(dir, "anode.yaml"), parse.SmallFile) // Write reports a file that is wrong
 	if settings, err := config.JSON(string(text)); err == nil && json.Unmarshal([]byte(settings), &present) == nil && present.Shards > 0 {
 		return present.Shards
 	}
@@ -72,7 +72,7 @@ func (h *Host) Write(ctx context.Context, dir string, group int) (newKeys bool, 
 		return false, err
 	}
 	file, keys := filepath.Join(dir, "anode.yaml"), filepath.Join(dir, "keys")
-	if present, err := input.ReadFile(file, input.SmallFile); err == nil && sameSettings(string(present), text) {
+	if present, err := parse.ReadFile(file, parse.SmallFile); err == nil && sameSettings(string(present), text) {
 		text = string(present)
 	} else if err == nil {
 		return false, fmt.Errorf("%s exists, and has other settings\nHint: edit it, or delete it and repeat the command. "+
@@ -187,7 +187,7 @@ func findNode(ctx context.Context, all []string) (string, error) {
 	}
 	all = slices.Clone(all)
 	for i := range all {
-		all[i], _ = input.Host(all[i]) // [config.Example] has checked it
+		all[i], _ = parse.Host(all[i]) // [config.Example] has checked it
 	}
 	var own []string
 	for i, found := range new(hosts.Resolver).Resolve(ctx, all) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/cmd/anode/internal/config"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 var three = []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"}

@@ -3,7 +3,7 @@ package setup
 import (
 	"testing"
 
-	"github.com/anodekv/anode/internal/test/launch"
+	"github.com/anodekv/anode/bench/launch"
 )
 
 func TestMain(m *testing.M) {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // startPatience is for how long [Start] watches a service that has said nothing yet. While the host

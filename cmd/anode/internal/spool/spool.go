@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 // DefaultLimit is how many bytes may wait in memory.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/txn/directory"
-	"github.com/anodekv/anode/internal/txn/slots"
+	"github.com/anodekv/anode/txn/metadata"
+	"github.com/anodekv/anode/txn/slots"
 )
 
 func TestOnlyPodsOfTheSetAreChanged(t *testing.T) {
@@ -63,12 +63,12 @@ func TestPending(t *testing.T) {
 }
 
 func TestADrainedNodeRetiresWhenItHasLeftAllShards(t *testing.T) {
-	d := directory.Metadata{Shards: []directory.Shard{{Members: []string{"db-3"}}}, Plan: directory.Plan{Drained: []string{"db-3", "db-4"}}}
-	d.Shards = append(d.Shards, directory.Shard{ID: 1, Members: []string{"db-4"}})
+	d := metadata.Metadata{Shards: []metadata.Shard{{Members: []string{"db-3"}}}, Plan: metadata.Plan{Drained: []string{"db-3", "db-4"}}}
+	d.Shards = append(d.Shards, metadata.Shard{ID: 1, Members: []string{"db-4"}})
 	d.AddSlots(slots.Entry{Shard: 1, Version: 1, Removed: true}) // it keeps its last members
 	for name, want := range map[string]bool{"db-3": false, "db-4": true, "db-5": false} {
-		dir, file := t.TempDir(), directory.File{Disk: 1, Name: name, Metadata: d}
-		if err := os.WriteFile(filepath.Join(dir, directory.FileName), file.Encode(), 0o600); err != nil {
+		dir, file := t.TempDir(), metadata.File{Disk: 1, Name: name, Metadata: d}
+		if err := os.WriteFile(filepath.Join(dir, metadata.FileName), file.Encode(), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if retired(dir) != want {
@@ -78,10 +78,10 @@ func TestADrainedNodeRetiresWhenItHasLeftAllShards(t *testing.T) {
 }
 
 func TestOnlyTheVolumeOfARemovedNodeIsEmptied(t *testing.T) {
-	nodes := []directory.Node{{Name: "db-3", Host: "a", Port: 7000}, directory.Node{Name: "db-4", Host: "b", Port: 7000}.Removal()}
+	nodes := []metadata.Node{{Name: "db-3", Host: "a", Port: 7000}, metadata.Node{Name: "db-4", Host: "b", Port: 7000}.Removal()}
 	for _, n := range nodes {
-		dir, file := t.TempDir(), directory.File{Disk: 1, Name: n.Name, Metadata: directory.Metadata{Nodes: nodes}}
-		for name, content := range map[string][]byte{directory.FileName: file.Encode(), "promise-0": nil, "lost+found": nil} {
+		dir, file := t.TempDir(), metadata.File{Disk: 1, Name: n.Name, Metadata: metadata.Metadata{Nodes: nodes}}
+		for name, content := range map[string][]byte{metadata.FileName: file.Encode(), "promise-0": nil, "lost+found": nil} {
 			if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
 				t.Fatal(err)
 			}
@@ -93,7 +93,7 @@ func TestOnlyTheVolumeOfARemovedNodeIsEmptied(t *testing.T) {
 		if !n.Removed {
 			aside = dir
 		}
-		for _, path := range []string{aside + "/" + directory.FileName, aside + "/promise-0", dir + "/lost+found"} {
+		for _, path := range []string{aside + "/" + metadata.FileName, aside + "/promise-0", dir + "/lost+found"} {
 			if _, err := os.Stat(path); err != nil {
 				t.Errorf("%s: %v", n.Name, err)
 			}

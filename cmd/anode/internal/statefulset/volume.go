@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anodekv/anode/internal/base/fsync"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/base/opendir"
-	"github.com/anodekv/anode/internal/txn/directory"
+	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/txn/metadata"
 )
 
 // asidePrefix begins the names of the subdirectories with the files of removed nodes.
@@ -39,25 +39,25 @@ func Reuse(dataDir string) (aside string, err error) {
 		return errors.Join(os.Rename(filepath.Join(dataDir, name), filepath.Join(aside, name)), fsync.Dir(dataDir))
 	}
 	for _, e := range entries {
-		if name := e.Name(); name != directory.FileName && name != "lost+found" && !strings.HasPrefix(name, asidePrefix) {
+		if name := e.Name(); name != metadata.FileName && name != "lost+found" && !strings.HasPrefix(name, asidePrefix) {
 			if err := move(name); err != nil {
 				return "", err
 			}
 		}
 	}
-	return aside, move(directory.FileName) // last, so that a start after a crash moves the rest
+	return aside, move(metadata.FileName) // last, so that a start after a crash moves the rest
 }
 
 // retired reports whether a data directory says that its node was removed, or is drained and has
 // left all shards. A pod ends between the two, and so does not hear of its removal. If the file
 // cannot be read, the node reports that.
 func retired(dataDir string) bool {
-	b, err := input.ReadFile(filepath.Join(dataDir, directory.FileName), directory.MaxFileBytes)
+	b, err := parse.ReadFile(filepath.Join(dataDir, metadata.FileName), metadata.MaxFileBytes)
 	if err != nil {
 		return false
 	}
-	file, err := directory.Decode(b)
+	file, err := metadata.Decode(b)
 	own, _ := file.Metadata.Node(file.Name)
-	member := slices.ContainsFunc(slices.Collect(file.Metadata.Live()), func(s directory.Shard) bool { return slices.Contains(s.Members, file.Name) })
+	member := slices.ContainsFunc(slices.Collect(file.Metadata.Live()), func(s metadata.Shard) bool { return slices.Contains(s.Members, file.Name) })
 	return err == nil && (own.Removed || !member && slices.Contains(file.Metadata.Plan.Drained, file.Name))
 }

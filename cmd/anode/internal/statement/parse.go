@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"github.com/anodekv/anode/cmd/anode/internal/words"
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/parse"
 )
 
 // usage is the syntax of each verb.
@@ -59,7 +59,7 @@ func parseEach(text string, use func(*Statement) error) error {
 		if line, err = withoutFlags(line); err != nil {
 			return err
 		}
-		one, err := parse(line)
+		one, err := parseStatement(line)
 		if e := new(Error); errors.As(err, &e) && s.tag != "" {
 			e.Why += fmt.Sprintf("; %.64s begins a comment, unless it is in quotes", s.tag)
 		}
@@ -99,8 +99,8 @@ func isFlag(word string) bool {
 	return len(word) > 1 && word[0] == '-' && (word[1] == '-' || unicode.IsLetter(rune(word[1])))
 }
 
-// parse parses the words of one statement.
-func parse(line []word) (Statement, error) {
+// parseStatement parses the words of one statement.
+func parseStatement(line []word) (Statement, error) {
 	s := Statement{Verb: Verb(strings.ToLower(line[0].text)), At: line[0].at}
 	how, known := usage[s.Verb]
 	if !known {
@@ -152,7 +152,7 @@ func putTTL(s *Statement, line []word) ([]word, error) {
 	if len(line) == 1 {
 		return nil, mistake(line[0].at, "ttl has no time: write one such as 30s or 12h")
 	}
-	if s.TTL, err = input.Duration(line[1].text); err != nil {
+	if s.TTL, err = parse.Duration(line[1].text); err != nil {
 		return nil, mistake(line[1].at, "the ttl is %s: must be a positive time; %v", shown(line[1].text), err)
 	} else if s.TTL <= 0 {
 		return nil, mistake(line[1].at, "the ttl is %s: must be a positive time such as 30s or 12h", shown(line[1].text))
@@ -164,7 +164,7 @@ func addNumber(s *Statement, line []word) (_ []word, err error) {
 	if len(line) == 0 {
 		return nil, mistake(s.At, "add has no number: write %s", usage[Add])
 	}
-	if s.Number, err = input.Int(line[0].text); err != nil {
+	if s.Number, err = parse.Int(line[0].text); err != nil {
 		return nil, mistake(line[0].at, "%s is not an integer of 64 bits: %v", shown(line[0].text), err)
 	}
 	return line[1:], nil
@@ -204,7 +204,7 @@ func scanLimit(s *Statement, line []word) (_ []word, err error) {
 	if len(line) == 1 {
 		return nil, mistake(line[0].at, "limit has no number: write %s", usage[Scan])
 	}
-	if s.Number, err = input.Int(line[1].text); err != nil || s.Number < 1 || s.Number > math.MaxInt32 {
+	if s.Number, err = parse.Int(line[1].text); err != nil || s.Number < 1 || s.Number > math.MaxInt32 {
 		return nil, mistake(line[1].at, "the limit is %s: must be an integer above 0", shown(line[1].text))
 	}
 	return line[2:], nil

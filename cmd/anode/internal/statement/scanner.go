@@ -6,7 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/anodekv/anode/internal/base/input"
+	"github.com/anodekv/anode/internal/parse"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -54,7 +54,7 @@ func (c Command) Statements() ([]Statement, error) {
 	}
 	var out []Statement
 	for _, line := range lines {
-		one, err := parse(line)
+		one, err := parseStatement(line)
 		if err != nil {
 			return nil, err
 		}
@@ -95,7 +95,7 @@ func (s *scanner) next() ([]word, error) {
 				}
 				s.tag = strings.TrimSuffix(text, "#")
 			}
-		case unicode.IsSpace(r), len(words) == 0 && strings.HasPrefix(s.rest, input.ByteOrderMark):
+		case unicode.IsSpace(r), len(words) == 0 && strings.HasPrefix(s.rest, parse.ByteOrderMark):
 			s.advance(size)
 		default:
 			w, err := s.word()

@@ -12,8 +12,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/internal/base/wait"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wait"
 )
 
 const (

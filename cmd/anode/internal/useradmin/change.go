@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/auth/perm"
 )
 
 // Two commands can change one user at the same time, and no lock keeps them apart: a revocation
@@ -18,9 +18,9 @@ import (
 // Store has the user records of a cluster.
 type Store interface {
 	// Read returns the newest records of all shards.
-	Read() (rights.Table, error)
+	Read() (perm.Table, error)
 	// Write returns when all shards have the records.
-	Write(...rights.Record) error
+	Write(...perm.Record) error
 }
 
 // maxRounds limits how often a command is repeated because others change the same user.
@@ -31,7 +31,7 @@ var ErrOvertaken = errors.New("another command has changed the user at the same 
 
 // Issue writes the record of a new credential. If it fails with [ErrOvertaken], the credential is
 // revoked.
-func (u *User) Issue(s Store, r rights.Record) error {
+func (u *User) Issue(s Store, r perm.Record) error {
 	if err := s.Write(r); err != nil {
 		return err
 	}
@@ -39,14 +39,14 @@ func (u *User) Issue(s Store, r rights.Record) error {
 	if err != nil || !u.overtaken(now, &r) {
 		return err
 	}
-	if err := s.Write(revoked([]rights.Record{r})...); err != nil {
+	if err := s.Write(revoked([]perm.Record{r})...); err != nil {
 		return err
 	}
 	return fmt.Errorf("%w, and the new credential is revoked\nHint: look at 'anode user list', and repeat the command if you still want it", ErrOvertaken)
 }
 
 // SetAll gives all valid credentials other permissions, and returns their records.
-func (u *User) SetAll(s Store, granted rights.Permissions) (changed []rights.Record, err error) {
+func (u *User) SetAll(s Store, granted perm.Permissions) (changed []perm.Record, err error) {
 	for range maxRounds {
 		if changed, err = u.Set(granted); err != nil {
 			return nil, err
@@ -59,7 +59,7 @@ func (u *User) SetAll(s Store, granted rights.Permissions) (changed []rights.Rec
 }
 
 // RevokeAll revokes all credentials, and returns their records.
-func (u *User) RevokeAll(s Store) (all []rights.Record, err error) {
+func (u *User) RevokeAll(s Store) (all []perm.Record, err error) {
 	for range maxRounds {
 		more, err := u.Revoke()
 		if err != nil {
@@ -74,7 +74,7 @@ func (u *User) RevokeAll(s Store) (all []rights.Record, err error) {
 }
 
 // after writes records, and returns the user as it is then.
-func (u *User) after(s Store, records []rights.Record) (*User, error) {
+func (u *User) after(s Store, records []perm.Record) (*User, error) {
 	if err := s.Write(records...); err != nil {
 		return nil, err
 	}
@@ -84,13 +84,13 @@ func (u *User) after(s Store, records []rights.Record) (*User, error) {
 
 // overtaken reports whether another command has changed the user since it was read. own is the
 // credential that this command has issued. A later one is from a command that has seen it.
-func (u *User) overtaken(now rights.Table, own *rights.Record) bool {
-	return slices.ContainsFunc(Find(now, u.Name).all, func(r rights.Record) bool {
+func (u *User) overtaken(now perm.Table, own *perm.Record) bool {
+	return slices.ContainsFunc(Find(now, u.Name).all, func(r perm.Record) bool {
 		return r.ID != own.ID && serial(&r) <= serial(own) && u.table.Lacks(&r)
 	})
 }
 
 // mixed reports whether the valid credentials of the user have different permissions.
 func (u *User) mixed() bool {
-	return slices.ContainsFunc(u.valid, func(r rights.Record) bool { return withPermissions(r, u.valid[0].Permissions).Version != r.Version })
+	return slices.ContainsFunc(u.valid, func(r perm.Record) bool { return withPermissions(r, u.valid[0].Permissions).Version != r.Version })
 }

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // turnStore lets a command take one step each time that it is given a turn.
 type turnStore struct {
-	table *rights.Table
+	table *perm.Table
 	turn  chan struct{}
 	// waits is true when the command asks for its next turn, and false when it has ended.
 	waits chan bool
@@ -22,12 +22,12 @@ func (s turnStore) await() {
 	<-s.turn
 }
 
-func (s turnStore) Read() (rights.Table, error) {
+func (s turnStore) Read() (perm.Table, error) {
 	s.await()
 	return *s.table, nil
 }
 
-func (s turnStore) Write(records ...rights.Record) error {
+func (s turnStore) Write(records ...perm.Record) error {
 	for _, r := range records { // they arrive one by one
 		s.await()
 		*s.table = s.table.Merge(r)
@@ -37,7 +37,7 @@ func (s turnStore) Write(records ...rights.Record) error {
 
 type command func(*User, Store) error
 
-func issuing(plan func(*User) (rights.Record, error)) command {
+func issuing(plan func(*User) (perm.Record, error)) command {
 	return func(u *User, s Store) error {
 		r, err := plan(u)
 		if err != nil {
@@ -50,8 +50,8 @@ func issuing(plan func(*User) (rights.Record, error)) command {
 func commands(n byte) map[string]command {
 	own := writes(fmt.Sprint(n))
 	return map[string]command{
-		"add":    issuing(func(u *User) (rights.Record, error) { return u.Add(credential(n), own) }),
-		"rotate": issuing(func(u *User) (rights.Record, error) { return u.Rotate(credential(n)) }),
+		"add":    issuing(func(u *User) (perm.Record, error) { return u.Add(credential(n), own) }),
+		"rotate": issuing(func(u *User) (perm.Record, error) { return u.Rotate(credential(n)) }),
 		"set":    func(u *User, s Store) error { _, err := u.SetAll(s, own); return err },
 		"revoke": func(u *User, s Store) error { _, err := u.RevokeAll(s); return err },
 	}
@@ -59,7 +59,7 @@ func commands(n byte) map[string]command {
 
 // interleave runs two commands. Each bit of order says whose step is next. It returns the valid
 // credentials with their permissions, and which commands have succeeded.
-func interleave(table rights.Table, pair [2]command, order uint) (outcome string, ok [2]bool) {
+func interleave(table perm.Table, pair [2]command, order uint) (outcome string, ok [2]bool) {
 	var stores [2]turnStore
 	var running [2]bool
 	for i, c := range pair {
@@ -89,7 +89,7 @@ func interleave(table rights.Table, pair [2]command, order uint) (outcome string
 // Whatever the order of their steps, two commands have the outcome of one after the other. A
 // command that has failed has none.
 func TestCommandsAboutOneUserAreAtomic(t *testing.T) {
-	two := rights.Table{}
+	two := perm.Table{}
 	for n := range byte(2) {
 		r, err := Find(two, "app").issue(credential(n+1), writes("old"))
 		if err != nil {
@@ -98,7 +98,7 @@ func TestCommandsAboutOneUserAreAtomic(t *testing.T) {
 		two = two.Merge(r)
 	}
 	nothing := func(*User, Store) error { return errors.New("left out") }
-	for _, table := range []rights.Table{{}, two} {
+	for _, table := range []perm.Table{{}, two} {
 		for first, a := range commands(10) {
 			for second, b := range commands(20) {
 				serial := map[string]bool{}

@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/anodekv/anode/internal/access/keyfile"
-	"github.com/anodekv/anode/internal/access/login"
-	"github.com/anodekv/anode/internal/base/fsync"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/keyfile"
+	"github.com/anodekv/anode/internal/auth/login"
+	"github.com/anodekv/anode/internal/fsync"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // ErrPending begins the errors about a credential that an unfinished command has left.
@@ -45,7 +45,7 @@ func NewCredentialFile(path string) (*CredentialFile, error) {
 		f.secret, f.resumed = keys.Client, true
 	}
 	if _, err := os.Lstat(path); err == nil {
-		if text, _ := input.ReadFile(path, input.SmallFile); !f.resumed || string(text) != f.text() {
+		if text, _ := parse.ReadFile(path, parse.SmallFile); !f.resumed || string(text) != f.text() {
 			return nil, fmt.Errorf("%s exists, and is never overwritten: choose another --out", path)
 		}
 		f.finished = true

@@ -15,10 +15,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/internal/base/input"
-	"github.com/anodekv/anode/internal/base/printable"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/parse"
+	"github.com/anodekv/anode/internal/printable"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // Line is a record in JSON. A list with a prefix that is not valid UTF-8 is in base64.
@@ -39,7 +39,7 @@ type Line struct {
 }
 
 // LineOf returns the line of a record, without its keys.
-func LineOf(r *rights.Record) Line {
+func LineOf(r *perm.Record) Line {
 	l := Line{User: r.Name, ID: r.ID.String(), Admin: r.Admin, Version: r.Version, Revoked: r.Revoked}
 	l.Read, l.ReadBase64 = encode(r.Read)
 	l.Write, l.WriteBase64 = encode(r.Write)
@@ -64,7 +64,7 @@ func decode(texts []string, raw [][]byte) []string {
 }
 
 // WriteList writes all records with their keys, one in each line.
-func WriteList(w io.Writer, t rights.Table) error {
+func WriteList(w io.Writer, t perm.Table) error {
 	for _, r := range Sorted(t) {
 		l := LineOf(&r)
 		l.PublicKey, l.PSK = hex.EncodeToString(r.PublicKey[:]), hex.EncodeToString(r.PSK[:])
@@ -76,8 +76,8 @@ func WriteList(w io.Writer, t rights.Table) error {
 }
 
 // ReadList reads what [WriteList] has written. Its errors never show a line, which has secrets.
-func ReadList(in io.Reader) (all []rights.Record, err error) {
-	lines, seen := bufio.NewScanner(input.NewTextReader(in)), map[wire.CredentialID]int{}
+func ReadList(in io.Reader) (all []perm.Record, err error) {
+	lines, seen := bufio.NewScanner(parse.NewTextReader(in)), map[wire.CredentialID]int{}
 	for n := 1; lines.Scan(); n++ {
 		if len(bytes.TrimSpace(lines.Bytes())) == 0 {
 			continue
@@ -86,8 +86,8 @@ func ReadList(in io.Reader) (all []rights.Record, err error) {
 		if err == nil && seen[r.ID] > 0 {
 			err = fmt.Errorf("credential %v is in line %d already: remove one", r.ID, seen[r.ID])
 		}
-		if len(all) == rights.MaxRecords {
-			err = fmt.Errorf("too many credentials: the limit is %d", rights.MaxRecords)
+		if len(all) == perm.MaxRecords {
+			err = fmt.Errorf("too many credentials: the limit is %d", perm.MaxRecords)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", n, err)
@@ -102,7 +102,7 @@ func ReadList(in io.Reader) (all []rights.Record, err error) {
 
 var errNoRecord = errors.New("expected one record of 'anode user list -o json' in each line")
 
-func readLine(text []byte) (r rights.Record, err error) {
+func readLine(text []byte) (r perm.Record, err error) {
 	var l Line
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
@@ -114,8 +114,8 @@ func readLine(text []byte) (r rights.Record, err error) {
 	case err != nil:
 		return r, fmt.Errorf("%w: %w", errNoRecord, err)
 	}
-	r = rights.Record{Name: l.User, Version: l.Version, Revoked: l.Revoked,
-		Permissions: rights.Permissions{Admin: l.Admin, Read: decode(l.Read, l.ReadBase64), Write: decode(l.Write, l.WriteBase64)}}
+	r = perm.Record{Name: l.User, Version: l.Version, Revoked: l.Revoked,
+		Permissions: perm.Permissions{Admin: l.Admin, Read: decode(l.Read, l.ReadBase64), Write: decode(l.Write, l.WriteBase64)}}
 	if r.ID, err = ParseID(l.ID); err != nil {
 		return r, err
 	}
@@ -138,7 +138,7 @@ func ParseID(text string) (wire.CredentialID, error) {
 }
 
 // Words describes permissions.
-func Words(r *rights.Permissions) string {
+func Words(r *perm.Permissions) string {
 	if r.Admin {
 		return "admin"
 	}
@@ -156,8 +156,8 @@ func Words(r *rights.Permissions) string {
 }
 
 // Rows returns a table of credentials, whose columns tabs separate.
-func Rows(t rights.Table, withRevoked bool) []string {
-	rows := []string{"USER\tID\tSTATE\tRIGHTS", rights.DefaultUser + "\t(client key)\tvalid\tadmin"}
+func Rows(t perm.Table, withRevoked bool) []string {
+	rows := []string{"USER\tID\tSTATE\tRIGHTS", perm.DefaultUser + "\t(client key)\tvalid\tadmin"}
 	all, newest := Sorted(t), map[string]uint64{}
 	for _, r := range all {
 		if !r.Revoked {

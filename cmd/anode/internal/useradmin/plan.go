@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/words"
-	"github.com/anodekv/anode/internal/access/login"
-	"github.com/anodekv/anode/internal/access/rights"
-	"github.com/anodekv/anode/paxos/wire"
+	"github.com/anodekv/anode/internal/auth/login"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // versionsPerCredential separates the versions of a user's credentials. A new one begins above all
@@ -19,18 +19,18 @@ import (
 const versionsPerCredential = 1_000_000
 
 // serial counts the credentials that the user had before this one.
-func serial(r *rights.Record) uint64 { return r.Version / versionsPerCredential }
+func serial(r *perm.Record) uint64 { return r.Version / versionsPerCredential }
 
 // User is what a cluster knows about one name.
 type User struct {
 	Name  string
-	table rights.Table
+	table perm.Table
 	// all and valid are its credentials, the oldest first.
-	all, valid []rights.Record
+	all, valid []perm.Record
 }
 
 // Find returns a user, who may have no credentials.
-func Find(t rights.Table, name string) *User {
+func Find(t perm.Table, name string) *User {
 	u := &User{Name: name, table: t}
 	for _, r := range Sorted(t) {
 		if r.Name != name {
@@ -44,18 +44,18 @@ func Find(t rights.Table, name string) *User {
 }
 
 // Sorted returns all records by name, and those of one user with the oldest first.
-func Sorted(t rights.Table) (all []rights.Record) {
+func Sorted(t perm.Table) (all []perm.Record) {
 	for r := range t.All() {
 		all = append(all, *r)
 	}
-	slices.SortStableFunc(all, func(a, b rights.Record) int {
+	slices.SortStableFunc(all, func(a, b perm.Record) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(serial(&a), serial(&b)))
 	})
 	return all
 }
 
 // Valid returns the credentials that are not revoked, the oldest first.
-func (u *User) Valid() []rights.Record { return u.valid }
+func (u *User) Valid() []perm.Record { return u.valid }
 
 func (u *User) unknown() error {
 	if len(u.all) > 0 {
@@ -72,28 +72,28 @@ func (u *User) unknown() error {
 }
 
 // Add returns the record of a new user. c may be known from an earlier attempt.
-func (u *User) Add(c *login.Credential, granted rights.Permissions) (rights.Record, error) {
-	if slices.ContainsFunc(u.valid, func(r rights.Record) bool { return r.ID != c.ID }) {
-		return rights.Record{}, fmt.Errorf("user %q exists already\nHint: 'anode user set %[1]s' changes its rights, and 'anode user rotate %[1]s' gives it a new credential", u.Name)
+func (u *User) Add(c *login.Credential, granted perm.Permissions) (perm.Record, error) {
+	if slices.ContainsFunc(u.valid, func(r perm.Record) bool { return r.ID != c.ID }) {
+		return perm.Record{}, fmt.Errorf("user %q exists already\nHint: 'anode user set %[1]s' changes its rights, and 'anode user rotate %[1]s' gives it a new credential", u.Name)
 	}
 	return u.issue(c, granted)
 }
 
 // Rotate returns the record of one more credential, with the permissions of the newest.
-func (u *User) Rotate(c *login.Credential) (rights.Record, error) {
+func (u *User) Rotate(c *login.Credential) (perm.Record, error) {
 	if len(u.valid) == 0 {
-		return rights.Record{}, u.unknown()
+		return perm.Record{}, u.unknown()
 	}
 	return u.issue(c, u.valid[len(u.valid)-1].Permissions)
 }
 
-func (u *User) issue(c *login.Credential, granted rights.Permissions) (rights.Record, error) {
+func (u *User) issue(c *login.Credential, granted perm.Permissions) (perm.Record, error) {
 	switch known := u.table.Get(c.ID); {
 	case known == nil:
 	case known.Revoked:
-		return rights.Record{}, fmt.Errorf("%w is revoked: delete its file", ErrPending)
+		return perm.Record{}, fmt.Errorf("%w is revoked: delete its file", ErrPending)
 	case known.Name != u.Name:
-		return rights.Record{}, fmt.Errorf("%w belongs to user %q: repeat the command for that user, or choose another --out", ErrPending, known.Name)
+		return perm.Record{}, fmt.Errorf("%w belongs to user %q: repeat the command for that user, or choose another --out", ErrPending, known.Name)
 	default:
 		return withPermissions(*known, granted), nil
 	}
@@ -104,7 +104,7 @@ func (u *User) issue(c *login.Credential, granted rights.Permissions) (rights.Re
 	return r, u.table.Room(&r)
 }
 
-func withPermissions(r rights.Record, granted rights.Permissions) rights.Record {
+func withPermissions(r perm.Record, granted perm.Permissions) perm.Record {
 	if r.Admin != granted.Admin || !slices.Equal(r.Read, granted.Read) || !slices.Equal(r.Write, granted.Write) {
 		r.Permissions = granted
 		r.Version++
@@ -113,7 +113,7 @@ func withPermissions(r rights.Record, granted rights.Permissions) rights.Record 
 }
 
 // Set returns the records of all valid credentials with other permissions.
-func (u *User) Set(granted rights.Permissions) (changed []rights.Record, err error) {
+func (u *User) Set(granted perm.Permissions) (changed []perm.Record, err error) {
 	if len(u.valid) == 0 {
 		return nil, u.unknown()
 	}
@@ -124,7 +124,7 @@ func (u *User) Set(granted rights.Permissions) (changed []rights.Record, err err
 }
 
 // Revoke returns the records that revoke all credentials. There are none if that was done before.
-func (u *User) Revoke() ([]rights.Record, error) {
+func (u *User) Revoke() ([]perm.Record, error) {
 	if len(u.all) == 0 {
 		return nil, u.unknown()
 	}
@@ -132,7 +132,7 @@ func (u *User) Revoke() ([]rights.Record, error) {
 }
 
 // RevokeOld is Revoke for all but the newest credential.
-func (u *User) RevokeOld() ([]rights.Record, error) {
+func (u *User) RevokeOld() ([]perm.Record, error) {
 	last := len(u.valid) - 1
 	switch {
 	case last < 0:
@@ -146,7 +146,7 @@ func (u *User) RevokeOld() ([]rights.Record, error) {
 }
 
 // RevokeID is Revoke for one credential.
-func (u *User) RevokeID(id wire.CredentialID) ([]rights.Record, error) {
+func (u *User) RevokeID(id wire.CredentialID) ([]perm.Record, error) {
 	switch r := u.table.Get(id); {
 	case len(u.all) == 0:
 		return nil, u.unknown()
@@ -155,11 +155,11 @@ func (u *User) RevokeID(id wire.CredentialID) ([]rights.Record, error) {
 	case r.Revoked:
 		return nil, nil
 	default:
-		return revoked([]rights.Record{*r}), nil
+		return revoked([]perm.Record{*r}), nil
 	}
 }
 
-func revoked(valid []rights.Record) (all []rights.Record) {
+func revoked(valid []perm.Record) (all []perm.Record) {
 	for _, r := range valid {
 		r.Revoked = true
 		all = append(all, r)
@@ -169,7 +169,7 @@ func revoked(valid []rights.Record) (all []rights.Record) {
 
 // Lacking returns the records of a file that are newer than those of the cluster. It refuses one
 // that was edited without a higher version, because chance would decide whether it counts.
-func Lacking(t rights.Table, file []rights.Record) (lacking []rights.Record, err error) {
+func Lacking(t perm.Table, file []perm.Record) (lacking []perm.Record, err error) {
 	for _, r := range file {
 		switch known := t.Get(r.ID); {
 		case known == nil:

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anodekv/anode/internal/access/keyfile"
-	"github.com/anodekv/anode/internal/access/login"
-	"github.com/anodekv/anode/internal/access/rights"
+	"github.com/anodekv/anode/internal/auth/keyfile"
+	"github.com/anodekv/anode/internal/auth/login"
+	"github.com/anodekv/anode/internal/auth/perm"
 )
 
 func credential(n byte) *login.Credential {
@@ -20,7 +20,7 @@ func credential(n byte) *login.Credential {
 	return &c
 }
 
-func writes(prefixes ...string) rights.Permissions { return rights.Permissions{Write: prefixes} }
+func writes(prefixes ...string) perm.Permissions { return perm.Permissions{Write: prefixes} }
 
 // wrong says how an error differs from the expected one.
 func wrong(err error, want string) string {
@@ -32,8 +32,8 @@ func wrong(err error, want string) string {
 
 // rotation lets one operator rotate while another changes the permissions of the old credential.
 func rotation() string {
-	first, _ := Find(rights.Table{}, "u").Add(credential(1), writes("a"))
-	t := rights.Table{}.Merge(first)
+	first, _ := Find(perm.Table{}, "u").Add(credential(1), writes("a"))
+	t := perm.Table{}.Merge(first)
 	second, _ := Find(t, "u").Rotate(credential(2))
 	rival, _ := Find(t, "u").Rotate(credential(3))
 	for _, prefix := range []string{"b", "c", "d"} {
@@ -59,11 +59,11 @@ func interruption(dir string) string {
 	if err != nil {
 		return err.Error()
 	}
-	r, _ := Find(rights.Table{}, "u").Add(&f.Credential, writes("a"))
+	r, _ := Find(perm.Table{}, "u").Add(&f.Credential, writes("a"))
 	if err := f.Begin(); err != nil {
 		return err.Error()
 	}
-	t := rights.Table{}.Merge(r)
+	t := perm.Table{}.Merge(r)
 	if _, err := os.Stat(path); err == nil {
 		return "the file has its name before all shards have the record"
 	}
@@ -114,17 +114,17 @@ func TestNewCredentials(t *testing.T) {
 }
 
 func TestAListRestoresTheRecords(t *testing.T) {
-	a := credential(1).Record("a", rights.Permissions{Read: []string{"", "x y"}, Write: []string{"text", "\xff\n"}})
-	b := credential(2).Record("b", rights.All)
+	a := credential(1).Record("a", perm.Permissions{Read: []string{"", "x y"}, Write: []string{"text", "\xff\n"}})
+	b := credential(2).Record("b", perm.All)
 	b.Revoked = true
-	table := rights.Table{}.Merge(a, b)
+	table := perm.Table{}.Merge(a, b)
 	var list bytes.Buffer
 	if err := WriteList(&list, table); err != nil {
 		t.Fatal(err)
 	}
 	text := list.String()
 	read, err := ReadList(&list)
-	if err != nil || (rights.Table{}).Merge(read...).Digest() != table.Digest() {
+	if err != nil || (perm.Table{}).Merge(read...).Digest() != table.Digest() {
 		t.Fatalf("%+v, %v from\n%s", read, err, text)
 	}
 	line, _, _ := strings.Cut(text, "\n")
@@ -149,7 +149,7 @@ func TestAListRestoresTheRecords(t *testing.T) {
 		}
 	}
 	b.Revoked, b.Version = false, 9
-	if lacking, err := Lacking(table, []rights.Record{b}); len(lacking) > 0 || err != nil {
+	if lacking, err := Lacking(table, []perm.Record{b}); len(lacking) > 0 || err != nil {
 		t.Errorf("a file brings a revoked credential back: %v", err)
 	}
 }

@@ -1,0 +1,84 @@
+package private
+
+import (
+	"context"
+	"time"
+
+	"github.com/anodekv/anode/txn"
+)
+
+// Transaction has the further calls of a transaction.
+type Transaction interface {
+	Large
+	Assumptions
+	// Operate adds a write with any operation.
+	Operate(ctx context.Context, key string, w txn.Write) error
+	// Fail lets the commit fail with err, as after a write that has failed. It returns err.
+	Fail(err error) error
+}
+
+// Large is what the Redis server needs for large commands.
+type Large interface {
+	// SetMeter makes the transaction count its reads and writes. Because that bounds its memory,
+	// the transaction may exceed some limits of a request:
+	//
+	//   - Without writes, the transaction can have any number of reads.
+	//   - A key that it reads and then writes counts as one entry, if the values are small. The
+	//     commit may then compare the value in place of the version.
+	//
+	// After very many small reads it also reads ahead.
+	SetMeter(m Meter)
+	// Prefetch reads keys that the transaction will probably need. It leaves out keys whose values
+	// do not fit into one answer, and stops when the transaction has read limit bytes.
+	Prefetch(ctx context.Context, keys []string, limit int) error
+	// PrefetchPages is Prefetch for the first pages of scans. Later scans of the same ranges begin
+	// with these pages.
+	PrefetchPages(ctx context.Context, scans []Scan, limit int) error
+	// HasPage reports whether the first page of a scan is fetched, and whether it needs no other.
+	HasPage(scan Scan) (fetched, enough bool)
+	// Exist reports which keys exist. It reads only a bounded amount of their values.
+	Exist(ctx context.Context, keys []string) ([]bool, error)
+	// ReadVersions reads keys whose versions the commit must validate, and not only their values.
+	ReadVersions(ctx context.Context, keys []string) error
+	// SetRelated names the prefix that belongs to a key, or "". A held moment after a conflict
+	// covers all of it, because the next run may read other keys there.
+	SetRelated(prefixOf func(key string) string)
+	// Held reports whether the run reads at a held moment.
+	Held() bool
+	// Uncommitted reports whether the run has read a value that was only announced.
+	Uncommitted() bool
+	// WrittenTTL returns the time to live that the transaction has given to a known key, or 0.
+	WrittenTTL(key string) time.Duration
+}
+
+// Assumptions let a transaction go on with assumed values, and read the keys later, all in one
+// round trip. A nil value means that the key does not exist.
+type Assumptions interface {
+	// Known reports whether the transaction answers a read of the key by itself.
+	Known(key string) bool
+	// Assume makes the transaction answer reads of a key that is not known with a value that never
+	// expires. The transaction may commit only after ReadAssumed, and only if Holds is true.
+	Assume(key string, value []byte)
+	// ReadAssumed replaces assumed values by the true ones. It leaves out keys whose values do not
+	// fit into one answer.
+	ReadAssumed(ctx context.Context, keys []string) error
+	// Holds reports whether the transaction has read the key, and Assume would have given it the
+	// same answers.
+	Holds(key string, value []byte) bool
+	// EachKnown calls fn for each known key of a committed transaction, with its last value.
+	EachKnown(fn func(key string, value []byte))
+}
+
+// Meter counts the memory of a transaction.
+type Meter interface {
+	// Add adds bytes, or subtracts them. It returns an error if there is no room.
+	Add(bytes int) error
+}
+
+// Scan is the underlying type of client.ScanOptions, so each can be assigned to the other.
+type Scan = struct {
+	Prefix, Start, End string
+	Limit              int
+	Reverse            bool
+	KeysOnly           bool
+}

@@ -1,0 +1,17 @@
+//go:build mutants
+
+package users
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/testutil/mutant"
+)
+
+func TestMutants(t *testing.T) {
+	for _, s := range scenarios {
+		if s.mutant != "" {
+			mutant.Catch(t, s.mutant, "a scenario of client/private/users", func() string { return play(t, s.play) })
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package redis
+
+import (
+	"maps"
+	"sync/atomic"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/redis/internal/command"
+)
+
+// Batches of several servers that read one counter pass one at a time. So after a conflict, a
+// server leaves such keys to their shards, which add and append without a read.
+
+// contendedKeys has the hashes of those keys. One stays until a shard has refused its steps, or
+// another takes its cell. A wrong answer costs only time.
+type contendedKeys struct{ cells [4096]atomic.Uint64 }
+
+func (c *contendedKeys) cell(key string) (cell *atomic.Uint64, hash uint64) {
+	hash = xxhash.Sum64String(key)
+	return &c.cells[hash>>32%uint64(len(c.cells))], hash
+}
+
+func (c *contendedKeys) has(key string) bool {
+	cell, hash := c.cell(key)
+	return cell.Load() == hash
+}
+
+func (c *contendedKeys) add(keys stepKeys) {
+	for key := range keys {
+		cell, hash := c.cell(key)
+		cell.Store(hash)
+	}
+}
+
+func (c *contendedKeys) forget(keys stepKeys) {
+	for key := range keys {
+		cell, hash := c.cell(key)
+		cell.CompareAndSwap(hash, 0)
+	}
+}
+
+// stepKeys is a set of keys that a transaction uses only in steps of one kind.
+type stepKeys map[string]bool
+
+// stepKeysOf returns those of some requests. It returns none if a command could see them otherwise.
+func stepKeysOf(requests []*request) stepKeys {
+	keys, appends, calls := stepKeys{}, map[string]bool{}, 0
+	for _, r := range requests {
+		calls += len(r.calls())
+		if calls > command.MaxSteps || r.isConditional() || r.waiter != nil || r.journal != nil {
+			return nil
+		}
+		for _, cl := range r.calls() {
+			if cl.data == nil || cl.data.Flags&command.Alone != 0 {
+				return nil
+			}
+			step, isStep := cl.data.StepOf(r.user, cl.args)
+			for _, key := range cl.keys {
+				soFar, seen := keys[key]
+				keys[key] = isStep && (!seen || soFar && appends[key] == step.Appends)
+				appends[key] = step.Appends
+			}
+		}
+	}
+	maps.DeleteFunc(keys, func(_ string, onlySteps bool) bool { return !onlySteps })
+	return keys
+}
+
+// unread is the part of a transaction that needs no reads.
+type unread struct {
+	keys  stepKeys
+	steps command.Unread
+	tx    *client.Txn // of the last run
+}
+
+// unreadOf chooses the keys that a transaction leaves unread.
+func (c *contendedKeys) unreadOf(requests []*request) stepKeys {
+	for _, r := range requests {
+		for _, cl := range r.calls() {
+			if len(cl.keys) == 1 && c.has(cl.keys[0]) {
+				keys := stepKeysOf(requests)
+				maps.DeleteFunc(keys, func(key string, _ bool) bool { return !c.has(key) })
+				return keys
+			}
+		}
+	}
+	return nil
+}
+
+// begin begins a run. Any but the first follows a conflict.
+func (u *unread) begin(tx *client.Txn, contended *contendedKeys, requests []*request) {
+	if u.tx != nil {
+		contended.add(stepKeysOf(requests))
+	}
+	u.tx = tx
+	u.steps = command.Unread{}
+}
+
+func (u *unread) has(key string) bool { return u.keys[key] }
+
+func (u *unread) takes(cl *call) bool { return len(cl.keys) == 1 && u.has(cl.keys[0]) }
+
+// run takes a command as a step, and reports whether it has. Its user may have lost a right since
+// the keys were chosen.
+func (u *unread) run(r *request, cl *call) bool {
+	if !u.takes(cl) {
+		return false
+	}
+	step, allowed := cl.data.StepOf(r.user, cl.args)
+	if !allowed {
+		return false
+	}
+	u.steps.Add(cl.keys[0], step, r.w)
+	return true
+}
+
+// mustRead reports whether a transaction may have failed only because it has not read its keys.
+func (u *unread) mustRead(err error) bool {
+	return len(u.keys) > 0 && !mayHaveCommitted(err) && !isTemporary(err)
+}

@@ -1,0 +1,13 @@
+package engine
+
+import (
+	"runtime/debug"
+	"testing"
+)
+
+// A simulated run holds a few megabytes and creates much garbage. So the collector may run less
+// often.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800)
+	m.Run()
+}

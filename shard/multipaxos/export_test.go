@@ -1,4 +1,0 @@
-package multipaxos
-
-// Gaps is that of the state.
-func (s *Saved) Gaps() int64 { return s.state.Gaps() }

@@ -1,0 +1,337 @@
+package coordinator
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/coordinator/times"
+	"github.com/anodekv/anode/txn/twopc"
+)
+
+// Commit commits a transaction. The keys and values of work must not change until it is complete.
+// If work has no writes, Commit must be called after all reads of the transaction were answered.
+// Use [Coordinator.CommitScanned] for work with ranges.
+func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
+	c.commitParts(now, token, c.split(&work), false, 0)
+}
+
+// CommitScanned is [Coordinator.Commit] for a transaction that scanned. scanned contains the ranges
+// that it read in each shard, and work everything else.
+func (c *Coordinator) CommitScanned(now wire.Time, token uint64, work txn.Work, scanned []Part) {
+	c.commitParts(now, token, c.splitScanned(&work, scanned), false, 0)
+}
+
+// CommitStamped is [Coordinator.CommitScanned] for a caller that wants the stamp of the commit. The
+// transaction is not decided early, because only the logs know its time. That time is later than
+// every one that this client has seen, or the transaction is rejected with [txn.ReasonClock].
+func (c *Coordinator) CommitStamped(now wire.Time, token uint64, work txn.Work, scanned []Part) {
+	c.commitParts(now, token, c.splitScanned(&work, scanned), true, 0)
+}
+
+// CommitParts is [Coordinator.Commit] for work that is split by shard already, in ascending order
+// of shard.
+func (c *Coordinator) CommitParts(now wire.Time, token uint64, parts []Part) {
+	c.commitParts(now, token, parts, false, 0)
+}
+
+func (c *Coordinator) commitParts(now wire.Time, token uint64, parts []Part, stamped bool, rank uint64) {
+	defer c.check()
+	deletesOnly := len(parts) == 1 && twopc.DeletesOnly(&parts[0].Work)
+	if !c.admit(token, c.limitFor(deletesOnly).callers) || c.suspendFor(now, token, parts) {
+		return
+	}
+	if !slices.ContainsFunc(parts, func(p Part) bool { return len(p.Work.Writes) > 0 }) {
+		c.validate(now, token, parts)
+		return
+	}
+	c.begin(now, token, parts, deletesOnly, stamped, rank)
+}
+
+// CommitTimestamp commits an empty transaction at some shards, which must be in ascending order. At
+// the time of its commit, all of them can be read together. Every transaction that was acknowledged
+// before is visible then, because a shard gives later votes a later time. This does not depend on
+// the clock of the client or on correct clocks of the shards.
+func (c *Coordinator) CommitTimestamp(now wire.Time, token uint64, shards []wire.ShardID) {
+	defer c.check()
+	if !c.admit(token, c.limitFor(true).callers) {
+		return
+	}
+	parts := make([]Part, len(shards))
+	for i, g := range shards {
+		parts[i].Shard = g
+	}
+	if slices.ContainsFunc(shards, c.removed) {
+		c.complete(Completion{Token: token, Result: ResultMoved})
+	} else if !c.suspendFor(now, token, parts) {
+		c.begin(now, token, parts, true, true, 0)
+	}
+}
+
+// LockedTimestamp is [Coordinator.CommitTimestamp] for a transaction with ranges, which it locks
+// until its commit.
+func (c *Coordinator) LockedTimestamp(now wire.Time, token uint64, parts []Part) {
+	c.TimestampInTurn(now, token, parts, 0)
+}
+
+// TimestampInTurn is [Coordinator.LockedTimestamp] in the turn of a rank.
+func (c *Coordinator) TimestampInTurn(now wire.Time, token uint64, parts []Part, rank uint64) {
+	defer c.check()
+	if c.admit(token, c.limitFor(true).callers) && !c.suspendFor(now, token, parts) {
+		c.begin(now, token, parts, false, true, rank)
+	}
+}
+
+// begin starts a transaction that was admitted.
+func (c *Coordinator) begin(now wire.Time, token uint64, parts []Part, deletesOnly, stamped bool, rank uint64) {
+	if t := c.newOperation(now, token, parts, deletesOnly); t != nil {
+		t.stamped, t.rank = stamped, rank
+		c.proceed(now, t)
+	}
+}
+
+// newOperation returns the transaction of a token. If too many are unfinished, it completes the
+// operation and returns nil.
+func (c *Coordinator) newOperation(now wire.Time, token uint64, parts []Part, deletesOnly bool) *transaction {
+	t := c.pool.getTransaction(token, len(parts))
+	t.deletesOnly = deletesOnly
+	for i := range parts {
+		t.participants[i] = participant{transaction: t, shard: c.shard(parts[i].Shard), work: parts[i].Work, version: c.layout.Version(parts[i].Shard)}
+	}
+	full := func() bool { return len(c.unfinished)+c.awaitingSession >= c.limitFor(deletesOnly).open }
+	if full() {
+		c.setAside(now, times.StuckAfter, t.needs)
+		if full() {
+			c.complete(Completion{Token: token, Result: ResultOverloaded, Cause: c.Obstacle()})
+			return nil
+		}
+	}
+	c.operations[token] = operation{transaction: t}
+	return t
+}
+
+// Obstacle returns why transactions have no room: what delays the oldest unfinished one, for which
+// all others wait.
+func (c *Coordinator) Obstacle() Cause {
+	if c.launched.len() > 0 {
+		if cause := c.launched.first().lastCause(); cause != (Cause{}) {
+			return cause
+		}
+	}
+	return Cause{Detail: "too many unfinished transactions in this client"}
+}
+
+// proceed sends a transaction if there is a session at each participant. Otherwise it opens the
+// missing ones, and is called again when one is open.
+func (c *Coordinator) proceed(now wire.Time, t *transaction) {
+	if t.waitingFor != nil {
+		t.waitingFor = nil
+		c.awaitingSession--
+	}
+	for i := range t.participants {
+		g := t.participants[i].shard
+		if g.route.Lost() {
+			c.abandon(t, ResultRejected, Cause{Group: g.id, Reason: txn.ReasonDataLoss})
+			return
+		}
+		if g.ready(now, c.cfg.SessionIdle, t.deletesOnly) {
+			continue
+		}
+		if g.session != 0 && g.deletesOnly && g.unfinished > 0 {
+			// Another session would end this one, which has unfinished transactions.
+			c.abandon(t, ResultOverloaded, noPlace(g, txn.StatusFull))
+			return
+		}
+		c.openSession(now, g, t.deletesOnly)
+		if t.waitingFor == nil {
+			t.waitingFor = g
+			c.awaitingSession++
+			g.waiting = append(g.waiting, t)
+		}
+	}
+	if t.waitingFor == nil {
+		c.launch(now, t)
+	}
+}
+
+// launch gives a transaction its sequence number and sends it.
+func (c *Coordinator) launch(now wire.Time, t *transaction) {
+	if cause, blocked := t.blockedBy(); blocked {
+		c.abandon(t, ResultOverloaded, cause)
+		c.ready.Done[len(c.ready.Done)-1].Outage = true
+		return
+	}
+	if t.tooFarAhead(c) {
+		c.setAside(now, times.StuckAfter, t.needs)
+		if t.tooFarAhead(c) {
+			c.abandon(t, ResultOverloaded, c.Obstacle())
+			return
+		}
+	}
+	t.seq = c.nextSeq
+	c.nextSeq++
+	if slices.ContainsFunc(t.participants, func(p participant) bool { return len(p.work.Reads)+len(p.work.Ranges) > 0 }) {
+		c.paths.writers++
+	}
+	t.chooseLast(c)
+	early := t.last == nil && c.wantsFastPath(t)
+	requests := c.encode(t, early)
+	for i, req := range requests {
+		if len(req.Body) > c.cfg.MaxBody {
+			t.seq = 0 // it was not sent, and its number is not used again
+			c.abandon(t, ResultRejected, c.tooLarge(t.participants[i].shard.id, len(req.Body)))
+			return
+		}
+		if req.large() { // it must go first
+			t.last = nil
+		}
+	}
+	t.enter(stageVoting)
+	t.begun = now
+	if len(t.participants) > 1 && c.remindAt == 0 {
+		c.remindAt = now.Add(times.SignOfLife + c.Congestion())
+	}
+	if early {
+		c.stats.Proposed++
+	}
+	c.unfinished[t.seq] = t
+	c.launched.push(t)
+	small := deferredBelow(requests)
+	for i := range t.participants {
+		p := &t.participants[i]
+		p.shard.unfinished++
+		p.shard.undecided++
+		p.shard.records++
+		c.sendDelayed(now, p.shard)
+		switch {
+		case early:
+			c.propose(now, p, requests[i])
+		case p == t.last, len(requests[i].Body) < small && !requests[i].large():
+			p.deferred = requests[i]
+		default:
+			c.ask(now, p, requests[i])
+		}
+	}
+	if t.last != nil {
+		t.probeLast(now, c, 0)
+	}
+}
+
+// tooFarAhead reports whether too many transactions are above the low-water mark, of this client or
+// at one of the participants.
+func (t *transaction) tooFarAhead(c *Coordinator) bool {
+	limit := c.limitFor(t.deletesOnly)
+	return c.nextSeq-c.lowWaterMark() >= uint64(limit.span) ||
+		slices.ContainsFunc(t.participants, func(p participant) bool { return p.shard.records >= limit.records })
+}
+
+func (c *Coordinator) tooLarge(g wire.ShardID, size int) Cause {
+	return Cause{Group: g, Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("a request of %d bytes, limit %d", size, c.cfg.MaxBody)}
+}
+
+// encode returns the requests for the participants: a Submit for one, a Prepare for each of
+// several. The list is valid until the next call.
+func (c *Coordinator) encode(t *transaction, early bool) []*request {
+	requests := c.pool.getRequests(len(t.participants))
+	for i, req := range requests {
+		p := &t.participants[i]
+		req.makeRoom(&p.work)
+		req.version, p.scansFromStart = p.version, slices.ContainsFunc(p.work.Ranges, func(r txn.Range) bool { return len(r.Start) == 0 })
+	}
+	// A moment is right at any time, so no clock may make a leader refuse it.
+	stamped := t.stamped && slices.ContainsFunc(t.participants, func(p participant) bool { return len(p.work.Writes) > 0 })
+	mark := t.seq
+	if c.launched.len() > 0 {
+		mark = c.lowWaterMark()
+	}
+	if len(t.participants) == 1 {
+		p, req := &t.participants[0], requests[0]
+		p.session, p.additions = p.shard.session, p.work.Additions()
+		p.omitReadKeys()
+		c.pool.submit = txn.Submit{ID: c.id(t), Session: p.session, LowWater: mark, Work: p.work, Parts: p.parts, Ownership: p.version, Turn: t.rank}
+		c.pool.submit.After, c.pool.submit.Stamped = c.seen, stamped && !p.work.Empty()
+		c.pool.submit.FullQuorum, c.pool.submit.Credential = early, c.cfg.Credential
+		c.pool.submit.Unfinished = p.shard.aside.last()
+		req.Kind, req.Body = wire.KindSubmit, txn.SubmitBody.Append(req.Body, &c.pool.submit)
+		p.work, c.pool.submit = txn.Work{}, txn.Submit{}
+		return requests
+	}
+	members := make([]twopc.Member, len(t.participants))
+	for i := range t.participants {
+		p := &t.participants[i]
+		p.session, p.written = p.shard.session, filterOfWrites(p.work.Writes)
+		members[i] = twopc.Member{Shard: p.shard.id, Generation: p.shard.generation, Session: p.session}
+	}
+	t.secrets = newSecrets(c.secrets)
+	hashes, provisional, rank := t.secrets.hashes(), c.takesProvisional(), t.expectWaiters()
+	withdrawal := t.offerWithdrawal()
+	for i := range t.participants {
+		p, req := &t.participants[i], requests[i]
+		p.additions = p.work.Additions()
+		p.omitReadKeys()
+		body := twopc.Prepare{ID: c.id(t), LowWater: mark, Members: members, Work: p.work, Secrets: hashes, Parts: p.parts, Turn: rank}
+		body.After, body.Stamped = c.seen, stamped && !p.work.Empty()
+		body.Credential, body.Ownership = c.cfg.Credential, p.version
+		body.Unfinished, body.Withdrawal = p.shard.aside.last(), withdrawal
+		body.Provisional, req.Held = provisional, !provisional
+		req.Kind, req.Body = wire.KindPrepare, twopc.PrepareBody.Append(req.Body, &body)
+		p.work = txn.Work{}
+	}
+	return requests
+}
+
+// resubmit runs a transaction again, with a new ID, whose only participant has answered that the
+// session does not exist. This happens after an accepted loss, for instance. It does so once, and
+// only if the first attempt certainly had no effect. Otherwise it returns false.
+func (c *Coordinator) resubmit(now wire.Time, p *participant) bool {
+	t := p.transaction
+	if len(t.participants) > 1 || p.tally != nil || t.resubmitted || t.cancelled || c.operations[t.token].transaction != t || !c.cfg.hadNoEffect(now, p.request) {
+		return false
+	}
+	if t.merged { // a caller may have left with this ID, so the owner decides what is sent again
+		c.dropRequest(p)
+		c.setOutcome(t, Completion{Result: ResultConflict, Shard: p.shard.id})
+		c.retire(t)
+		return true
+	}
+	var s txn.Submit
+	if err := txn.SubmitBody.Decode(p.request.Body, &s); err != nil {
+		panic("coordinator: cannot decode its own request: " + err.Error())
+	}
+	next := newTransaction(t.token, 1)
+	next.deletesOnly, next.resubmitted = t.deletesOnly, true
+	next.stamped, next.rank = t.stamped, t.rank
+	next.participants[0] = participant{transaction: next, shard: p.shard, work: s.Work, version: p.version}
+	c.dropRequest(p)
+	p.shard.undecided--
+	c.retire(t)
+	c.operations[next.token] = operation{transaction: next}
+	c.proceed(now, next)
+	return true
+}
+
+// hadNoEffect reports whether a Submit or Prepare that met an expired session was certainly not
+// applied before the session expired. That is so if all copies but the answered one were refused.
+// The network may have duplicated a copy that was both refused and applied. But then the session
+// would still exist: it lasts longer after its last use than a client uses it.
+func (cfg *Config) hadNoEffect(now wire.Time, req *request) bool {
+	if req == nil || req.Kind != wire.KindSubmit && req.Kind != wire.KindPrepare {
+		return false
+	}
+	return req.Outstanding() <= 1 && now.Sub(req.Begun()) < cfg.SessionIdle
+}
+
+// abandon completes a transaction that was not sent.
+func (c *Coordinator) abandon(t *transaction, result Result, cause Cause) {
+	if t.waitingFor != nil {
+		waiting := t.waitingFor.waiting
+		if i := slices.Index(waiting, t); i >= 0 {
+			t.waitingFor.waiting = slices.Delete(waiting, i, i+1)
+		}
+		t.waitingFor = nil
+		c.awaitingSession--
+	}
+	t.enter(stageFinished)
+	c.complete(Completion{Token: t.token, Result: result, Shard: cause.Group, Cause: cause})
+}

@@ -1,0 +1,310 @@
+package coordinator
+
+import (
+	"slices"
+
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/fastpath"
+)
+
+// read is an operation that changes nothing: a read, a scan, or the validation of a read-only
+// transaction. It is complete when all shards have answered.
+type read struct {
+	token    uint64
+	values   []txn.Value     // of a read
+	pages    []txn.ScanReply // of a scan
+	round    *Watched        // of a watch
+	turn     *openTurn       // of a request for one
+	requests []*request      // unanswered, in the order in which they were sent
+	// consistent and span are those of the [Completion], for the answers so far.
+	consistent bool
+	span       fastpath.Span
+	// doubts is nil without [Coordinator.ConfirmLater].
+	doubts *fastpath.Doubts
+	doubt  fastpath.Doubt
+	// shared is for [Coordinator.ReadShared]. skipped and known are for its completion.
+	shared  bool
+	skipped uint64
+	known   wire.Op
+	// reserved is [Completion.Reserved].
+	reserved    bool
+	uncommitted []int // see [Completion.Uncommitted]
+
+	// Most reads have one key.
+	oneValue   [1]txn.Value
+	oneRequest [1]*request
+}
+
+// Read reads keys from the leaders of their shards. A read within a transaction need not be
+// linearizable, because the commit validates it. A linearizable read of several shards is
+// linearizable at each of them, and as a whole if it is [Completion.Consistent].
+func (c *Coordinator) Read(now wire.Time, token uint64, keys [][]byte, linearizable bool) {
+	c.pool.readRequest = txn.ReadRequest{Linearizable: linearizable}
+	c.read(now, token, keys)
+}
+
+// ReadForUpdate is the first read of a transaction that may write the keys, and whose first attempt
+// began age ago. It waits for its turn if they are contended, see [txn.ReadRequest]. A read of
+// several shards does not, because two of them could wait for each other.
+func (c *Coordinator) ReadForUpdate(now wire.Time, token uint64, keys [][]byte, age wire.Duration) {
+	c.pool.readRequest = txn.ReadRequest{ForUpdate: true, Age: age}
+	c.read(now, token, keys)
+}
+
+// ReadAt reads keys as they were at a time. The result contains every transaction that committed up
+// to that time, and no later one. A transaction that was acknowledged before the call may be later,
+// because clocks differ. timeOfDay says that the time was read from a clock; see [txn.ReadRequest].
+func (c *Coordinator) ReadAt(now wire.Time, token uint64, keys [][]byte, time txn.Timestamp, timeOfDay bool) {
+	c.pool.readRequest = txn.ReadRequest{Time: time, TimeOfDay: timeOfDay}
+	c.read(now, token, keys)
+}
+
+func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
+	defer c.check()
+	if !c.admit(token, c.limitFor(false).callers) {
+		return
+	}
+	rd := &read{token: token}
+	parts, body := c.splitKeys(keys), &c.pool.readRequest
+	if n := len(parts); n > 0 && parts[n-1].shard == nobody {
+		c.suspend(now, token, noOwner)
+		return
+	}
+	body.ForUpdate = body.ForUpdate && len(parts) == 1
+	body.Small = c.cfg.countsAsSmall(token)
+	rd.shared = body.Shared
+	if body.Time == 0 {
+		rd.span = fastpath.Span{From: 1, To: c.ticks.now}
+	}
+	rd.consistent, rd.values, rd.requests = body.Linearizable, rd.oneValue[:], rd.oneRequest[:0]
+	if len(keys) != 1 {
+		rd.values, rd.requests = make([]txn.Value, len(keys)), make([]*request, 0, len(parts))
+	}
+	for i := range parts {
+		part := &parts[i]
+		if body.Time > 0 && c.layout.Entry(part.shard).Changed >= int64(body.Time) {
+			if !c.askFormerOwners(now, rd, part, body) {
+				return
+			}
+			continue
+		}
+		req := c.addRequest(rd, wire.KindRead, part.shard)
+		body.Nonce, body.Keys, body.Ownership = req.nonce, part.keys, req.version
+		body.Restore = c.restore
+		body.Asks = body.Time == 0 && c.asks(now, req, body.Linearizable, bytesOf(part.keys))
+		if len(keys) == 1 && c.cfg.CachedBytes != nil {
+			req.shard.cache.prepare(c, req, body)
+		}
+		req.Body = txn.ReadRequestBody.Append(req.Body, body)
+		req.slots = append(req.slots, part.slots...)
+		if !rd.shared { // it waits for no lock
+			c.sendBeforeRead(now, req.shard, part.keys)
+		}
+		clear(part.keys)
+	}
+	body.Keys = nil
+	c.sendRead(now, rd, ResultValues)
+}
+
+func bytesOf(keys [][]byte) (n int) {
+	for _, key := range keys {
+		n += len(key)
+	}
+	return n
+}
+
+func (cfg *Config) countsAsSmall(token uint64) bool {
+	return cfg.CountsAsSmall != nil && cfg.CountsAsSmall(token)
+}
+
+// validate asks each shard whether everything that a read-only transaction has read is unchanged.
+func (c *Coordinator) validate(now wire.Time, token uint64, parts []Part) {
+	rd := &read{token: token}
+	for i := range parts {
+		req := c.addRequest(rd, wire.KindValidate, parts[i].Shard)
+		body := txn.ValidateRequest{Nonce: req.nonce, Work: parts[i].Work, Ownership: req.version, Restore: c.restore}
+		var size txn.Size
+		size.Add(&body.Work)
+		body.Asks = c.asks(now, req, true, size.KeyBytes)
+		req.Body = txn.ValidateRequestBody.Append(req.Body, &body)
+	}
+	c.sendRead(now, rd, ResultCommitted)
+}
+
+// addRequest adds a request, whose body the caller must write.
+func (c *Coordinator) addRequest(rd *read, kind wire.Kind, to wire.ShardID) *request {
+	c.nonce++
+	req, g := c.pool.getRequest(), c.shard(to)
+	req.Kind, req.Shard, req.nonce, req.read, req.known = kind, g.route, c.nonce, rd, g.applied
+	req.shard, req.version = g, c.layout.Version(to)
+	rd.requests = append(rd.requests, req)
+	return req
+}
+
+// sendRead sends the requests, unless one is too large. Without requests the operation is complete,
+// with the result empty.
+func (c *Coordinator) sendRead(now wire.Time, rd *read, empty Result) {
+	for _, req := range rd.requests {
+		if (req.Kind != wire.KindRead || req.part != nil) && c.removed(req.Shard.ID) {
+			c.complete(Completion{Token: rd.token, Result: ResultMoved})
+			return
+		}
+		if len(req.Body) > c.cfg.MaxBody {
+			c.complete(Completion{Token: rd.token, Result: ResultRejected, Cause: c.tooLarge(req.Shard.ID, len(req.Body))})
+			return
+		}
+	}
+	if len(rd.requests) == 0 {
+		c.completeRead(rd, Completion{Result: empty, Values: rd.values, Pages: rd.pages})
+		return
+	}
+	c.operations[rd.token] = operation{read: rd}
+	for _, req := range rd.requests {
+		c.requests[req.nonce] = req
+		switch {
+		case req.cached.source != nil:
+			c.sender.SendWrapped(now, &req.Request, wire.KindCachedRead, req.cached.wrap(req.Body), onSlowPath)
+		case req.fast.question != 0:
+			c.sender.SendRevised(now, &req.Request, onSlowPath)
+		default:
+			c.sender.Send(now, &req.Request)
+		}
+	}
+}
+
+// endRead completes a read and drops its unanswered requests.
+func (c *Coordinator) endRead(rd *read, done Completion) {
+	for _, req := range rd.requests {
+		c.release(req)
+	}
+	clear(rd.requests)
+	rd.requests = rd.requests[:0]
+	c.completeRead(rd, done)
+}
+
+// completeRead completes a read that has no unanswered request.
+func (c *Coordinator) completeRead(rd *read, done Completion) {
+	done.Token, done.Watch, done.Skipped, done.Known = rd.token, rd.round, rd.skipped, rd.known
+	done.Reserved = rd.reserved
+	done.Doubt = rd.doubt
+	done.Uncommitted = rd.uncommitted
+	if rd.round != nil {
+		c.watching--
+	}
+	c.completeOrSuspend(done, true)
+}
+
+func (c *Coordinator) cancelRead(rd *read) {
+	cause := firstCause(rd.requests)
+	if g := c.shards[cause.Group]; cause.Reason == txn.ReasonQueued && g.lateness.unanswered > 0 {
+		cause = g.lateness.cause // the turns before it wait for the outage, too
+	}
+	c.endRead(rd, Completion{Result: ResultCancelled, Shard: cause.Group, Cause: cause})
+}
+
+// answered removes an answered request from its read. If it was the last, the read is complete.
+func (c *Coordinator) answered(now wire.Time, req *request, from Target, result Result) {
+	req.Answered(now, from.Replica)
+	rd, cause := req.read, req.Cause
+	c.release(req)
+	if i := slices.Index(rd.requests, req); i >= 0 {
+		rd.requests = slices.Delete(rd.requests, i, i+1)
+	}
+	if len(rd.requests) == 0 {
+		c.completeRead(rd, Completion{Result: result, Values: rd.values, Consistent: rd.consistent, Span: rd.span, Pages: rd.pages, Cause: cause})
+	}
+}
+
+// requestOf returns the unanswered request that an answer belongs to, or nil.
+func (c *Coordinator) requestOf(kind wire.Kind, nonce uint64, from Target) *request {
+	req := c.requests[nonce]
+	if req == nil || req.Kind != kind || req.Shard.ID != from.Shard {
+		c.ignore(IgnoredLate)
+		return nil
+	}
+	return req
+}
+
+func (c *Coordinator) onValues(now wire.Time, from Target, body []byte) {
+	r := c.pool.getReadReply()
+	if txn.ReadReplyBody.DecodeShared(body, r) != nil {
+		c.ignore(IgnoredMalformed)
+		return
+	}
+	req := c.requestOf(wire.KindRead, r.Nonce, from)
+	if req == nil {
+		return
+	}
+	if req.prober != nil {
+		req.Answered(now, from.Replica)
+		req.prober.probed(now, c, Cause{})
+		return
+	}
+	if len(r.Values) != len(req.slots) {
+		c.ignore(IgnoredMalformed)
+		return
+	}
+	if req.cached.wanted {
+		req.shard.cache.offered(req, from, r)
+	}
+	if ok, confirmed := c.accepts(now, req, from, wire.KindReadReply, body, r.Terms); ok {
+		req.takeValues(now, c, from, r, confirmed)
+	}
+}
+
+// takeValues gives a read the values of an answer that it has accepted.
+func (req *request) takeValues(now wire.Time, c *Coordinator, from Target, r *txn.ReadReply, confirmed bool) {
+	for i, slot := range req.slots {
+		v := &req.read.values[slot]
+		*v = r.Values[i]
+		if r.Uncommitted&(1<<i) != 0 {
+			req.read.uncommitted = append(req.read.uncommitted, slot)
+		}
+		if v.Value != nil { // it is part of the datagram, which is reused
+			v.Value = append(make([]byte, 0, len(v.Value)), v.Value...)
+		}
+	}
+	g := req.shard
+	if several := len(req.slots) < len(req.read.values); several && !unchangedSince(req.known, r) {
+		req.read.consistent = false
+	}
+	if req.read.shared {
+		req.read.sharedValues(req.known, r)
+	}
+	if req.part != nil {
+		req.onTurn(now, r)
+	}
+	req.read.reserved = r.Granted
+	c.ticks.learn(req.read, g, confirmed, r.Applied, r.Changed)
+	c.answered(now, req, from, ResultValues)
+}
+
+// unchangedSince reports whether the keys of a reply have had their values ever since an op. If the
+// op was applied before a linearizable read began, the values were current when it began.
+//
+// Ops of different generations prove nothing, because a loss of data brings old versions back.
+func unchangedSince(op wire.Op, r *txn.ReadReply) bool {
+	return r.Applied != 0 && r.Applied.Generation() == op.Generation() && r.Changed <= op
+}
+
+func (c *Coordinator) onValidated(now wire.Time, from Target, body []byte) {
+	var r txn.ValidateReply
+	if txn.ValidateReplyBody.Decode(body, &r) != nil {
+		c.ignore(IgnoredMalformed)
+		return
+	}
+	req := c.requestOf(wire.KindValidate, r.Nonce, from)
+	if req == nil {
+		return
+	}
+	if ok, _ := c.accepts(now, req, from, wire.KindValidateReply, body, r.Terms); !ok {
+		return
+	}
+	if !r.Valid {
+		req.Answered(now, from.Replica)
+		c.endRead(req.read, Completion{Result: ResultConflict, Key: r.Key, Shard: from.Shard})
+		return
+	}
+	c.answered(now, req, from, ResultCommitted)
+}

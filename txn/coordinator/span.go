@@ -1,0 +1,45 @@
+package coordinator
+
+import (
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/fastpath"
+)
+
+// ticks is the logical time of the client, for [Completion.Span].
+type ticks struct {
+	now      fastpath.Tick
+	layoutAt fastpath.Tick // of the last change of the layout
+}
+
+// learn takes what an accepted answer says: its shard has applied an op, and its keys have not
+// changed after another one.
+func (t *ticks) learn(rd *read, g *shard, confirmed bool, applied, changed wire.Op) {
+	if applied > g.applied {
+		t.now++
+		g.applied = applied
+		g.heard.Add(applied, t.now)
+	}
+	if !confirmed || applied == 0 || applied.Generation() != g.applied.Generation() {
+		rd.span = fastpath.Span{}
+	} else if rd.span.From != 0 {
+		rd.span.From = max(rd.span.From, t.since(g, changed))
+	}
+}
+
+// since returns from when on a value was true that is still there, and has not changed after an op.
+// A move carries no tombstones, so nothing is known about the time before the present layout.
+func (t *ticks) since(g *shard, changed wire.Op) fastpath.Tick {
+	if at := g.heard.Since(changed); at != 0 {
+		return max(at, t.layoutAt)
+	}
+	return t.now + 1
+}
+
+// SpanOf is [Completion.Span] for one value of a shared read at a shard.
+func (c *Coordinator) SpanOf(done *Completion, g wire.ShardID, value int) fastpath.Span {
+	span, v := done.Span, &done.Values[value]
+	if span.From != 0 && v.Found {
+		span.From = c.ticks.since(c.shard(g), v.At.Op)
+	}
+	return span
+}

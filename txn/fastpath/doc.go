@@ -1,0 +1,17 @@
+// Package fastpath has the fast path of reads, and the rule that chooses a way for reads and
+// commits.
+//
+// On the slow path, a leader gets a request, asks its followers, and answers. On the fast path, the
+// client asks the followers while it asks the leader, which saves a round trip. Package tapir does
+// that for commits.
+//
+// The leader answers such a read at once, and names its [Terms]. The client uses the answer when f
+// of its [Followers] have named the same view. Then a majority was in that view after the call had
+// begun, so no later view had served before it. No clock takes part in this argument.
+//
+// A transaction uses the answer at once, and keeps a [Doubt] until its end.
+//
+// A [Span] shows that several confirmed answers were true at one moment. A [Rule] chooses the way.
+//
+// The package is pure.
+package fastpath

@@ -1,0 +1,155 @@
+package leader
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/leader/concurrency"
+	"github.com/anodekv/anode/txn/mvcc"
+	"github.com/anodekv/anode/txn/participant"
+)
+
+const (
+	// pageBytes is the size of an answer without pairs, with the longest Next. pairBytes is what
+	// the encoding adds to a pair.
+	pageBytes = txn.MaxBoundBytes + 64
+	pairBytes = 16
+	// usualPairs bounds the pairs for which a page has room from its beginning.
+	usualPairs = 128
+)
+
+func (l *Leader) scan(now wire.Time, from wire.Caller, body []byte) {
+	var m txn.ScanRequest
+	err := txn.ScanRequestBody.Decode(body, &m)
+	r := l.newRead(now, wire.KindScan, from, m.Nonce)
+	r.scan, r.time, r.ofDay, r.ownership, r.asks = &m, m.Time, m.TimeOfDay, m.Ownership, m.Asks
+	r.small, r.restore = m.Small, m.Restore
+	if err != nil {
+		l.refuseRead(r, participant.Malformed("%v", err))
+		return
+	}
+	var bad *txn.Refusal
+	if err := txn.CheckBounds(m.Start, m.End); err != nil {
+		bad = participant.RefusalOf(err)
+	}
+	m.Linearizable = m.Linearizable && m.Time == 0 && !m.Copy
+	if m.Copy && bad == nil {
+		r.time = 0 // a copy waits for no clock
+		l.answerOrWait(r, nil)
+		return
+	}
+	l.admitRead(r, bad, m.Linearizable)
+}
+
+// answerScan answers with a page. If a prepared transaction writes the very first key, so that the
+// page would be empty, the scan waits for the outcome.
+func (l *Leader) answerScan(r *read, w *waiter) {
+	page, blocked := l.page(r.scan)
+	if blocked != nil {
+		l.waitRead(r, w, concurrency.Event{Cause: concurrency.Key, Key: blocked})
+		return
+	}
+	size := sizeOf(page.Pairs)
+	if !l.admitAnswer(r, w, size) {
+		return
+	}
+	l.keepLast(0)
+	if l.shard.NotDurable.Has(page.Changed) {
+		page.Changed = math.MaxUint64 // so the page saves no validation
+	}
+	page.Terms = l.fast.terms(r)
+	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
+	l.reply(r.from, wire.KindScanReply, l.replies.appendSized(size+len(page.Next), func(to []byte) []byte { return txn.ScanReplyBody.Append(to, &page) }))
+}
+
+// page returns what the store holds of a range, up to the first key that a prepared transaction
+// writes. If the page would be empty because of it, page returns the key.
+func (l *Leader) page(s *txn.ScanRequest) (page txn.ScanReply, blocked []byte) {
+	page = txn.ScanReply{Nonce: s.Nonce, At: txn.After(l.state.Applied())}
+	start, end := s.Start, s.End
+	if s.Copy {
+		if !l.hasCopy {
+			return txn.ScanReply{Nonce: s.Nonce}, nil
+		}
+		page.Time = l.state.Clock()
+		l.fill(&page, s, start, end)
+		return page, nil
+	}
+	if s.Linearizable {
+		// A key whose tombstone was removed has left no trace, and may have been in any range.
+		page.Linearizable, page.Changed = true, l.state.Store().Floor().Op
+	}
+	lock, locked := l.order.LockedIn(s.Time, s.Start, s.End, s.Reverse)
+	if locked {
+		endBefore(&page, s, lock)
+		if s.Reverse {
+			start = page.Next
+		} else {
+			end = page.Next
+		}
+	}
+	full := l.fill(&page, s, start, end)
+	if locked && !full && len(page.Pairs) == 0 && page.Count == 0 {
+		return page, lock
+	}
+	return page, nil
+}
+
+// fill adds the pairs of a range, or counts them. It reports whether the page was full before the
+// end of the range. Every page has room for one pair, however large it is.
+func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte) (full bool) {
+	time, limit := cmp.Or(s.Time, mvcc.Now), cmp.Or(int(s.Limit), txn.MaxScanVisits)
+	visits, room := 0, txn.MaxPageBytes-pageBytes
+	hidden := l.mover.HiddenFrom(s)
+	if !s.CountOnly {
+		page.Pairs = slices.Grow(page.Pairs, min(int(s.Limit), usualPairs))
+	}
+	for key, v := range l.state.Store().Walk(start, end, time, s.Reverse) {
+		if hidden.HasKey(key) {
+			v = mvcc.Version{Deleted: true}
+		}
+		if s.KeysOnly {
+			v.Value = nil
+		}
+		if !v.Deleted && !s.CountOnly {
+			room -= pairBytes + len(key) + len(v.Value)
+		}
+		full := room < 0 && len(page.Pairs) > 0 || len(page.Pairs) == limit
+		if visits == txn.MaxScanVisits || !v.Deleted && full {
+			endBefore(page, s, key)
+			return true
+		}
+		visits++
+		if page.Linearizable {
+			page.Changed = max(page.Changed, v.At.Op) // also of a tombstone
+		}
+		switch {
+		case v.Deleted:
+		case s.CountOnly:
+			page.Count++
+			page.Bytes += uint64(len(key) + len(v.Value))
+		default:
+			page.Pairs = append(page.Pairs, txn.Pair{Key: key, Value: v.Value, Expires: v.Expires})
+		}
+	}
+	return false
+}
+
+// sizeOf returns about how many bytes pairs take in an answer.
+func sizeOf(pairs []txn.Pair) (sum int) {
+	for i := range pairs {
+		sum += pairBytes + len(pairs[i].Key) + len(pairs[i].Value)
+	}
+	return sum
+}
+
+// endBefore ends a page before a key.
+func endBefore(page *txn.ScanReply, s *txn.ScanRequest, key []byte) {
+	page.More, page.Next = true, key
+	if s.Reverse {
+		page.Next = txn.NextKey(key)
+	}
+}

@@ -1,0 +1,83 @@
+package leader
+
+import (
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/leader/watches"
+	"github.com/anodekv/anode/txn/participant"
+)
+
+// watchReplyBytes is more than a reply without changes takes.
+const watchReplyBytes = 64
+
+func (l *Leader) watch(now wire.Time, from wire.Caller, body []byte) {
+	w := &watches.Watch{From: from, Since: now}
+	if err := txn.WatchRequestBody.Decode(body, &w.WatchRequest); err != nil {
+		l.refuseWatch(w, participant.Malformed("%v", err))
+	} else if l.role != leading {
+		l.refuseWatch(w, l.notLeading())
+	} else if err := txn.CheckBounds(w.Select.Prefix, nil); err != nil {
+		l.refuseWatch(w, participant.RefusalOf(err))
+	} else if bad := watches.CheckStamp(l.state, l.wall(), w.Need); bad != nil {
+		l.refuseWatch(w, bad)
+	} else {
+		l.pool.read = asRead(w)
+		l.admitRead(&l.pool.read, nil, false)
+	}
+}
+
+// asRead returns a request for changes as a read.
+func asRead(w *watches.Watch) read {
+	return read{readID: readID{wire.KindWatch, w.From, w.Nonce}, watch: w, since: w.Since, ownership: w.Ownership}
+}
+
+// admitWatch answers a request that its user may make, or keeps it.
+func (l *Leader) admitWatch(w *watches.Watch) {
+	if l.watches.Admit(w) && !l.answerWatch(w) && !l.watches.Keep(l.now, w, l.memory.bytes) {
+		l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many watches wait"})
+	}
+}
+
+// answerWatch answers or refuses a request. It returns false if the request waits.
+func (l *Leader) answerWatch(w *watches.Watch) bool {
+	if r := asRead(w); l.refuseForbidden(&r) || l.refuseMisdirected(&r) {
+		return true
+	}
+	if r := asRead(w); l.gate.refuse(&r) {
+		return true
+	}
+	if w.Answer != 0 && !l.answers.fits(w.From.Addr, w.Answer) {
+		if w.Late(l.now) {
+			l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonWaited, Detail: "earlier answers to this client are not delivered yet"})
+		}
+		return w.Late(l.now)
+	}
+	reply, send, bad := l.watches.Read(l.now, l.wall(), w)
+	if bad != nil {
+		l.refuseWatch(w, bad)
+		return true
+	}
+	return send && l.sendChanges(w, reply)
+}
+
+// sendChanges sends a reply, or returns false if there is no room for it.
+func (l *Leader) sendChanges(w *watches.Watch, reply txn.WatchReply) bool {
+	size := watchReplyBytes
+	for i := range reply.Changes {
+		size += reply.Changes[i].Size()
+	}
+	if !l.answers.fits(w.From.Addr, size) {
+		w.Answer = size
+		return false
+	}
+	l.answers.bytes += size
+	reply.Nonce, reply.Generation = w.Nonce, l.state.Generation()
+	l.traffic.countAnswer(wire.KindWatch, 0) // the time without changes is no latency
+	l.reply(w.From, wire.KindWatchReply, l.replies.appendSized(size, func(to []byte) []byte { return txn.WatchReplyBody.Append(to, &reply) }))
+	return true
+}
+
+func (l *Leader) refuseWatch(w *watches.Watch, why *txn.Refusal) {
+	r := asRead(w)
+	l.refuseRead(&r, why)
+}

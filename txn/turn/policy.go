@@ -1,0 +1,74 @@
+package turn
+
+import (
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/coordinator/times"
+)
+
+const (
+	// optimisticRetries is how often a small transaction tries again without a turn. That is cheap,
+	// and most conflicts are accidents.
+	optimisticRetries = 1
+	// A turn lasts lengthFactor times as long as the longest run, and a margin more.
+	lengthFactor = 2
+)
+
+// Attempt describes a run of a transaction that has met a conflict.
+type Attempt struct {
+	Wrote bool
+	// Small: it has at most [txn.MaxQueuedKeys] keys. If it has scanned, it has read one page of
+	// each shard, and written nothing.
+	Small bool
+	// Took does not include the wait for its turn.
+	Took wire.Duration
+}
+
+// Step says how a transaction makes its next run.
+type Step uint8
+
+// Each further step for writers, and for readers, costs the other transactions more.
+const (
+	// Retry runs without a turn.
+	Retry Step = iota
+	// Take runs in a turn at the keys of the last run.
+	Take
+	// Insist also extends that turn before each read of other keys. So only an older transaction
+	// can make the run fail.
+	Insist
+	// Hold locks the keys of the last run for an instant, and reads at that moment.
+	Hold
+	// HoldPrefix does so with all keys that begin like those, and HoldAll with all keys.
+	HoldPrefix
+	HoldAll
+)
+
+// Policy decides what one transaction does after its conflicts. The zero Policy is ready to use.
+type Policy struct {
+	step    Step
+	lost    int
+	wrote   bool
+	longest wire.Duration
+}
+
+// Lost returns the step after a run has failed.
+func (p *Policy) Lost(run Attempt) Step {
+	p.lost++
+	p.wrote, p.longest = p.wrote || run.Wrote, max(p.longest, run.Took)
+	switch {
+	case run.Small && p.lost <= optimisticRetries:
+	case !p.wrote:
+		p.step = min(max(p.step+1, Hold), HoldAll)
+	case run.Took > MaxLength && p.step == Insist:
+		return Retry // a turn would delay the others in vain
+	case p.step == Take, p.step == Insist:
+		p.step = Insist
+	default:
+		p.step = Take
+	}
+	return p.step
+}
+
+// Length returns for how long the next run may keep its turn.
+func (p *Policy) Length() wire.Duration {
+	return min(lengthFactor*p.longest+times.TurnMargin, MaxLength)
+}
