@@ -19,8 +19,8 @@ import (
 // itself.
 const DefaultAddr = "127.0.0.1:7070"
 
-// LookTime is how long a replica may take to report its state. It answers between two turns, which
-// take microseconds, or as long as the disk takes to save a promise.
+// LookTime is how long a replica may take to report its state. It answers between two iterations,
+// which take microseconds, or as long as the disk takes to save a promise.
 const LookTime = 2 * time.Second
 
 // Limits for those who ask. Clients may be slow, or many, and the node has other work.

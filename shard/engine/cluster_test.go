@@ -38,7 +38,7 @@ const (
 )
 
 // cluster is one shard on nodes with one-letter names, in one goroutine and on a clock that the
-// test moves. All nodes share the directory. A client writes one key after the other.
+// test moves. All nodes share the metadata. A client writes one key after the other.
 type cluster struct {
 	tb         testing.TB
 	durability durability
@@ -57,7 +57,7 @@ type cluster struct {
 	reloads int
 }
 
-// node runs a replica if the directory wants one there, or if its disk has one.
+// node runs a replica if the metadata wants one there, or if its disk has one.
 type node struct {
 	c       *cluster
 	name    string

@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/txn/leader"
 )
 
-// Late reports by how much a turn begins after the deadline.
+// Late reports by how much an iteration begins after the deadline.
 func (e *Engine) Late(t replica.Instant, by wire.Duration) { e.core.Late(t.Now, by) }
 
 // Expect reports that a request of so many bytes comes next. It returns true if the engine has

@@ -10,7 +10,7 @@ import (
 	"github.com/anodekv/anode/txn/tapir"
 )
 
-// Proposals: transactions that clients send to all replicas, for early decisions. The leader
+// Proposals: transactions that clients send to all replicas, for the fast path. The leader
 // handles them like other requests. A follower records them in the core, see paxos/proposals.go.
 // This file tells the core what a command means.
 

@@ -101,7 +101,7 @@ var syncStories = map[string]func(*testing.T){
 	},
 }
 
-// repliesWaitForDisks also repeats the proposal at a follower whose log has it by then.
+// repliesWaitForDisks also retransmits the proposal at a follower whose log has it by then.
 func repliesWaitForDisks(t *testing.T) {
 	g, proposal := syncedShard(t, 10*iteration)
 	for _, m := range g.members {

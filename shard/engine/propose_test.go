@@ -20,8 +20,8 @@ func (g *shard) proposal(session wire.Op) wire.Proposal {
 	return p
 }
 
-// proposeToAll sends a transaction to all members, and returns whether it is decided early, and how
-// often each kind of answer came.
+// proposeToAll sends a transaction to all members, and returns whether it is decided on the fast
+// path, and how often each kind of answer came.
 func proposeToAll(t *testing.T, g *shard) (decided bool, answers map[wire.Kind]int) {
 	t.Helper()
 	g.early = true

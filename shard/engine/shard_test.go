@@ -164,7 +164,7 @@ func (g *shard) instant() replica.Instant {
 
 func (g *shard) indexOf(m *member) int { return max(slices.Index(g.members[:], m), 0) }
 
-// step gives one member a turn with some datagrams.
+// step gives one member an iteration with some datagrams.
 func (g *shard) step(m *member, in ...transport.Datagram) {
 	g.tb.Helper()
 	t := g.instant()

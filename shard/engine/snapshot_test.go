@@ -100,8 +100,8 @@ func TestLogsStayBounded(t *testing.T) {
 	}
 }
 
-// The shard serves while it sends a snapshot. In each turn its source sends a limited number of
-// bytes. The receiver asks for the next burst before it loads the last one.
+// The shard serves while it sends a snapshot. In each iteration its source sends a limited number
+// of bytes. The receiver asks for the next burst before it loads the last one.
 func TestShardServesWhileStateIsSent(t *testing.T) {
 	const keys = 40_000
 	g := newShard(t, bothKeys)

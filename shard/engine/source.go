@@ -128,7 +128,7 @@ func (s *copySource) answer(now wire.Time, snapshot *participant.Snapshot, r *pa
 	s.steppedAt = now
 	a := s.receiver(r.To)
 	if r.Offset == a.asked || r.Skip > 0 {
-		// The first request, or a repeated one. The answer to that may still arrive, so what
+		// The first request, or a retransmitted one. The answer to that may still arrive, so what
 		// follows it stays prepared.
 		b.data, b.next, b.last, err = snapshot.VerifiedPiece(r.Cursor, r.Skip+min(r.Bytes, stepBytes))
 		return b, err

@@ -8,7 +8,7 @@ import (
 // bootstrap is how a node learns the bootstrap number of its cluster. This random number is drawn
 // once, when all nodes are started for the first time. The keys of all frames are derived from it,
 // so that nothing from an earlier cluster with the same key file is accepted. It stands in the
-// directory and in the promise files. A node that finds it there asks only to compare.
+// metadata and in the promise files. A node that finds it there asks only to compare.
 //
 // A node that does not know the number asks all others. It takes the number that most of them know,
 // because one of them may have the data directory of an earlier cluster. If none knows one, one
@@ -169,7 +169,7 @@ func (o *oldBootstrapNode) asks(nonce wire.Op) {
 	}
 }
 
-// beginMetadata begins the directory when the bootstrap number has become known. drawn says that
+// beginMetadata begins the metadata when the bootstrap number has become known. drawn says that
 // this node has drawn it.
 func (c *Core) beginMetadata(drawn bool) {
 	c.claim.entries = silence{since: c.now}

@@ -7,7 +7,7 @@ import (
 
 const (
 	// HolderPatience is how long a node waits for the holder of its name at another address, and an
-	// empty data directory for the facts of other nodes.
+	// empty data directory for the entries of other nodes.
 	HolderPatience = wire.Second
 	// startingTime is for how long [metadata.Claim.Starting] holds. The others may start later.
 	startingTime = 10 * wire.Second
@@ -16,7 +16,7 @@ const (
 // Refusal says why a process cannot have its name.
 type Refusal struct {
 	Verdict metadata.Verdict
-	// Self is the process, Holder the fact about its name, and Near a node whose ports are too
+	// Self is the process, Holder the entry about its name, and Near a node whose ports are too
 	// near.
 	Self, Holder, Near metadata.Node
 }
@@ -24,9 +24,9 @@ type Refusal struct {
 // claim is how the node takes its name, and keeps it.
 type claim struct {
 	metadata.Claim
-	// entries is the wait for the facts of other nodes, since the bootstrap number became known.
+	// entries is the wait for the metadata of other nodes, since the bootstrap number became known.
 	entries silence
-	// holder is the process that the directory has under the name, while it is asked.
+	// holder is the process that the metadata has under the name, while it is asked.
 	holder holder
 	// taken: the process has got the name. refused: it has to stop.
 	taken, refused bool
@@ -52,7 +52,7 @@ func (s silence) over(now wire.Time) bool {
 	return now.Sub(s.since) >= HolderPatience && s.rounds >= int(HolderPatience/AskSoon/2)
 }
 
-// state says what is known of the process that a fact names.
+// state says what is known of the process that an entry names.
 func (h *holder) state(entry metadata.Node, now wire.Time) metadata.Holder {
 	switch {
 	case h.nonce == 0 || h.entry != entry:
@@ -65,7 +65,7 @@ func (h *holder) state(entry metadata.Node, now wire.Time) metadata.Holder {
 }
 
 // informed reports whether the node knows enough to take its name. An empty data directory waits
-// for the facts of half of the other nodes.
+// for the entries of half of the other nodes.
 func (c *Core) informed() bool {
 	if c.bootstrap.number == 0 {
 		return false

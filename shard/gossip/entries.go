@@ -7,11 +7,11 @@ import (
 	"github.com/anodekv/anode/txn/metadata"
 )
 
-// File returns all that the node knows, and the digest of that directory. It never changes.
+// File returns all that the node knows, and the digest of that metadata. It never changes.
 func (c *Core) File() (file metadata.File, digest uint64) { return c.file, c.digest }
 
-// Update lets the author of a fact add it. If that is news, other nodes hear of it at once, and the
-// view follows when it is on disk.
+// Update lets the author of an entry add it. If that is news, other nodes hear of it at once, and
+// the view follows when it is on disk.
 func (c *Core) Update(add func(*metadata.Metadata) (news bool)) bool {
 	if !add(&c.known) {
 		return false
@@ -21,21 +21,21 @@ func (c *Core) Update(add func(*metadata.Metadata) (news bool)) bool {
 	return true
 }
 
-// changed follows each change of the known facts.
+// changed follows each change of the known entries.
 func (c *Core) changed() {
 	c.digest, c.earlierDigest = c.known.Digest(), c.known.EarlierDigest()
 	c.file.Metadata, c.ready.Save = c.known.Clone(), true
 }
 
-// Command adds the facts of an admin. It returns the answer, and whether they were news.
+// Command adds the entries of an admin. It returns the answer, and whether they were news.
 func (c *Core) Command(now wire.Time, got *metadata.News) (answer *metadata.News, news bool) {
 	c.now = now
 	news = c.merge(&metadata.News{Metadata: got.Metadata})
 	return c.answerCommand(got), news
 }
 
-// newsFor returns the body of a frame. It has the whole directory if the receiver is known to have
-// other facts. p is nil if nothing is known of the receiver.
+// newsFor returns the body of a frame. It has the whole metadata if the receiver is known to have
+// other entries. p is nil if nothing is known of the receiver.
 func (c *Core) newsFor(p *Peer) *metadata.News {
 	known := &c.file.Metadata
 	out := &metadata.News{Disk: c.claim.Self.Disk, Name: c.Name(), Unnumbered: c.cfg.Unnumbered, Digest: c.digest, EarlierDigest: c.earlierDigest}
@@ -59,16 +59,16 @@ func (c *Core) newsFor(p *Peer) *metadata.News {
 	return out
 }
 
-// answerCommand notes the ballot of a command, and returns the body of the answer. It has the facts
-// that are on disk.
+// answerCommand notes the ballot of a command, and returns the body of the answer. It has the
+// entries that are on disk.
 func (c *Core) answerCommand(got *metadata.News) *metadata.News {
 	c.ballot = c.ballot.Max(got.Ballot)
 	return &metadata.News{Disk: c.claim.Self.Disk, Name: c.Name(), Metadata: c.view.Metadata, Doubtful: c.outvoted() || c.unconfirmed(), Ballot: c.ballot}
 }
 
-// merge adds the facts of another node, or of a command.
+// merge adds the entries of another node, or of a command.
 //
-// A node with an empty data directory has made its directory from the configuration. It gives that
+// A node with an empty data directory has made its metadata from the configuration. It gives that
 // up for one that [metadata.Metadata.Supersedes] it, unless some node agrees with it.
 func (c *Core) merge(got *metadata.News) (news bool) {
 	c.unnumbered = c.unnumbered || got.Unnumbered
@@ -84,8 +84,7 @@ func (c *Core) merge(got *metadata.News) (news bool) {
 	return true
 }
 
-// supported reports whether some node has answered with the bootstrap and the layout of a
-// directory.
+// supported reports whether some node has answered with the bootstrap and the layout of metadata.
 func (c *Core) supported(known *metadata.Metadata) bool {
 	for i := range c.peers {
 		if c.bootstrap.others[i].number == known.Bootstrap && c.peers[i].layout == known.Layout {
@@ -95,7 +94,7 @@ func (c *Core) supported(known *metadata.Metadata) bool {
 	return false
 }
 
-// differs reports whether a node of this bootstrap and layout answers, and has other facts.
+// differs reports whether a node of this bootstrap and layout answers, and has other entries.
 func (c *Core) differs(i int) bool {
 	p := &c.peers[i]
 	if p.earlierDigest == 0 || p.Missed > SomeMissed || c.bootstrap.others[i].number != c.bootstrap.number {
@@ -104,7 +103,7 @@ func (c *Core) differs(i int) bool {
 	return p.layout == c.known.Layout && p.digest != c.digest && (p.digest != 0 || p.earlierDigest != c.earlierDigest)
 }
 
-// Agrees reports whether each other node is silent, or has answered with the facts of the view.
+// Agrees reports whether each other node is silent, or has answered with the entries of the view.
 func (c *Core) Agrees() bool {
 	for i := range c.peers {
 		if p := &c.peers[i]; c.differs(i) || p.answeredAt == never && p.Missed <= SomeMissed {

@@ -13,7 +13,7 @@ import (
 const drawsNone wire.View = 1
 
 // ask asks other nodes for the bootstrap number. It goes on when all have the same number: the
-// questions and answers carry the directory, and show which nodes run.
+// questions and answers carry the metadata, and show which nodes run.
 func (c *Core) ask() {
 	c.follow()
 	c.ready.Report = true
@@ -66,7 +66,7 @@ func (c *Core) askPeer(i int) (due wire.Time) {
 // hurry asks a node again at once.
 func (c *Core) hurry(p *Peer) { p.askedAt, c.askAt = never, never }
 
-// greet sends the node's own fact to where silent nodes may be now: to the addresses of the
+// greet sends the node's own entry to where silent nodes may be now: to the addresses of the
 // configuration, and to those that the names of their hosts have. A node that gets it asks in turn.
 func (c *Core) greet() {
 	var places []topology.Node
@@ -91,9 +91,9 @@ func (c *Core) greet() {
 	}
 }
 
-// greetAgain repeats a greeting with the proof that it lacked, once in a round. Nobody asks a
+// greetAgain retransmits a greeting with the proof that it lacked, once in a round. Nobody asks a
 // removed node in turn, so only this answer tells it of its removal. A node with an empty data
-// directory takes no facts from there, because they could be of any bootstrap.
+// directory takes no entries from there, because they could be of any bootstrap.
 func (c *Core) greetAgain(to wire.Addr, proof wire.Op) {
 	if i := slices.Index(c.greeted, to); i >= 0 && c.claim.Held && c.bootstrap.number != 0 {
 		c.greeted = slices.Delete(c.greeted, i, i+1)

@@ -1,9 +1,8 @@
 // Package gossip is the protocol between the base ports of nodes. With it they bootstrap a cluster
-// (bootstrap.go), take their names (claim.go), and spread the cluster's metadata, the directory
-// (exchange.go, entries.go). [Core] has no clock, lock or I/O. Servers and the simulator both run
-// it.
+// (bootstrap.go), take their names (claim.go), and spread the cluster's metadata (exchange.go,
+// entries.go). [Core] has no clock, lock or I/O. Servers and the simulator both run it.
 //
-// A new gossiped fact needs no change here, because nodes exchange whole directories.
+// A new gossiped entry needs no change here, because nodes exchange all of their metadata.
 // docs/recipes.md has the steps.
 package gossip
 
@@ -18,7 +17,7 @@ import (
 const (
 	// AskSoon is how often a node asks another one while it waits for something.
 	AskSoon = 50 * wire.Millisecond
-	// AskEvery is how often it asks otherwise, to compare facts and to notice silence.
+	// AskEvery is how often it asks otherwise, to compare entries and to notice silence.
 	AskEvery = wire.Second
 	// SomeMissed is how many answers of a running node may be lost or late.
 	SomeMissed = 3
@@ -39,7 +38,7 @@ type Config struct {
 	Claim metadata.Claim
 	// Listed are the nodes of its configuration. Seeds are asked while some node is silent.
 	Listed, Seeds []topology.Node
-	// BootstrapWait is how long it listens for an existing cluster before it founds one.
+	// BootstrapWait is how long it listens for an existing cluster before it bootstraps one.
 	BootstrapWait wire.Duration
 	// Recalled: the bootstrap number was in the data directory. Unnumbered: a promise was there
 	// without one, so the cluster is not new. Keyless: the cluster has no keys.
@@ -69,7 +68,7 @@ type Ready struct {
 	Send []Message
 	// Save: write [Core.File] if it has changed, and then call [Core.Stored].
 	Save bool
-	// Commands are the senders of commands that have changed the directory, for the audit log.
+	// Commands are the senders of commands that have changed the metadata, for the audit log.
 	Commands []wire.Addr
 	// Report: [Core.Peers] may have changed. Gone are the nodes that it no longer has.
 	Report bool
@@ -87,7 +86,7 @@ type Core struct {
 	now, startedAt wire.Time
 	ready          Ready
 
-	// known has all facts, and digest and earlierDigest are theirs. file has a copy that never
+	// known has all entries, and digest and earlierDigest are theirs. file has a copy that never
 	// changes, which messages share.
 	known                 metadata.Metadata
 	digest, earlierDigest uint64
@@ -103,13 +102,13 @@ type Core struct {
 	unnumbered       bool      // another node has reported [Config.Unnumbered]
 	claim            claim
 
-	peers     []Peer    // the other nodes, in the order of founding.others
+	peers     []Peer    // the other nodes, in the order of bootstrap.others
 	askAt     wire.Time // when they are to be asked again
 	greetedAt wire.Time
 	greeted   []wire.Addr // at that time, and not again since
 }
 
-// New returns the core of a process. The directory in the file is the stored one, or that of the
+// New returns the core of a process. The metadata in the file is what was stored, or that of the
 // cluster to join, or one that is made from the configuration.
 func New(cfg Config, file metadata.File) *Core {
 	c := &Core{cfg: cfg, known: file.Metadata.Clone(), file: file, view: &View{}, claim: claim{Claim: cfg.Claim}, greetedAt: never}

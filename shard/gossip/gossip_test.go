@@ -116,7 +116,8 @@ func (c *cluster) deliver() {
 	}
 }
 
-// discord says why the processes do not have their names and the same facts on disk, or returns "".
+// discord says why the processes do not have their names and the same entries on disk, or returns
+// "".
 func (c *cluster) discord() string {
 	for _, p := range c.runs {
 		if p.refusal != nil || p.disk.Name != p.Name() || p.disk.Metadata.Digest() != c.runs[0].digest {

@@ -13,13 +13,13 @@ const callerMissed = 20
 
 // Peer is what a node knows of another one.
 type Peer struct {
-	// Node has the host and the port that its fact names.
+	// Node has the host and the port that its entry names.
 	topology.Node
 	// Addr is its base port in the view. called is where it has asked from, if that counts instead.
 	Addr, called wire.Addr
-	// Caller: it is not in the view, but has this node in its directory. See [Core.meet].
+	// Caller: it is not in the view, but has this node in its metadata. See [Core.meet].
 	Caller bool
-	// Informs: it has answered with the bootstrap number of this node, so its facts are known.
+	// Informs: it has answered with the bootstrap number of this node, so its entries are known.
 	Informs bool
 	// Missed counts the questions since its last answer.
 	Missed int
@@ -32,7 +32,7 @@ type Peer struct {
 
 	// often: it is asked as often as a silent node. See [metadata.Node.Founds].
 	often bool
-	// proof is what it wants to see before it gives its directory.
+	// proof is what it wants to see before it gives its metadata.
 	proof wire.Op
 	// These are from its last answer, and 0 if it runs a version that lacks them.
 	disk, digest, earlierDigest, layout uint64
@@ -143,7 +143,7 @@ type Standing struct {
 	// See [Core.outvoted] and [Core.unconfirmed].
 	Outvoted, Unconfirmed bool
 	// Recalled is that of [Config]. BootstrapNode: the cluster was bootstrapped with this data
-	// directory. Unnumbered: it had served before, without a number.
+	// metadata. Unnumbered: it had served before, without a number.
 	Recalled, BootstrapNode, Unnumbered bool
 }
 

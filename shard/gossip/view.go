@@ -13,10 +13,10 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// View is the cluster as a node knew it at one time. Its facts are on disk. It never changes.
+// View is the cluster as a node knew it at one time. Its entries are on disk. It never changes.
 type View struct {
 	Metadata metadata.Metadata
-	Digest   uint64 // of the directory
+	Digest   uint64 // of the metadata
 	// Topology has the nodes of the configuration first, in their order.
 	Topology topology.Topology
 	// Bases has the base port of each node of the topology. One that is not known is not valid.
@@ -91,7 +91,7 @@ func ReplicaAt(base wire.Addr, g topology.ID) wire.Addr {
 	return netip.AddrPortFrom(base.Addr(), topology.Node{Port: base.Port()}.ReplicaPort(g))
 }
 
-// TopologyReply returns the answer to clients that ask for the layout. Its facts about slots need
+// TopologyReply returns the answer to clients that ask for the layout. Its entries about slots need
 // not be on the node's disk: the log of their shard has them, and clients wait for them at the end
 // of a move.
 func (v *View) TopologyReply(known slots.Entries) txn.TopologyReply {

@@ -14,8 +14,8 @@ import (
 // is a problem. A restart of a node takes less.
 const changeStalls = 10 * time.Second
 
-// changing reports whether the members of the shard change. Its leader then hands over, or stops
-// serving for a moment, and that is no problem unless it lasts.
+// changing reports whether the members of the shard change. Its leader then transfers leadership,
+// or stops serving for a moment, and that is no problem unless it lasts.
 func (s *diagnosis) changing() bool { return len(s.Change.Wanted) > 0 }
 
 // OfLearner returns the problem that a new member hears none of the present ones, or that its copy

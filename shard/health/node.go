@@ -54,7 +54,7 @@ type Peer struct {
 	Foreign, WasForeign bool
 }
 
-// Stranger is an unknown node with another key that asks for the directory, as a member of its
+// Stranger is an unknown node with another key that asks for the metadata, as a member of its
 // cluster does.
 type Stranger struct {
 	Addr wire.Addr

@@ -1,7 +1,7 @@
-// Package hosting connects a replica to the directory of its node. Nodes and the simulator use it.
+// Package hosting connects a replica to the metadata of its node. Nodes and the simulator use it.
 //
 // A node asks [metadata.Host] which replicas to run. It starts each with [News.First],
-// [News.Configure] and [News.Locate], calls [Tell] after each change of the directory and whenever
+// [News.Configure] and [News.Locate], calls [Tell] after each change of the metadata and whenever
 // it asks for its duties, and publishes what [replica.Config.Members] tells it to.
 package hosting
 
@@ -18,13 +18,13 @@ import (
 
 // News is what a node knows, and its replica of one shard has to know.
 type News struct {
-	// Name is that of the node. Directory has the facts that are on its disk.
+	// Name is that of the node. Metadata has the entries that are on its disk.
 	Name     string
 	Metadata *metadata.Metadata
 	Shard    wire.ShardID
 	// MayHaveServed: the shard must not form by itself, see [paxos.Past].
 	MayHaveServed bool
-	// Shards are the addresses of the members of all shards, by the directory. Nodes has the
+	// Shards are the addresses of the members of all shards, by the metadata. Nodes has the
 	// address of this shard's port on each node.
 	Shards [][]wire.Addr
 	Nodes  map[string]wire.Addr

@@ -77,7 +77,7 @@ func (c *Cluster) Slots(ctx context.Context) (slots.Entries, error) {
 	return d.Slots, nil
 }
 
-// await gives the nodes some facts, and returns their directory when it meets a condition.
+// await gives the nodes some entries, and returns their metadata when it meets a condition.
 func await(ctx context.Context, nodes remote.Cluster, entries *metadata.Metadata, met func(*metadata.Metadata) bool) (*metadata.Metadata, error) {
 	for {
 		state, err := nodes.Publish(ctx, entries)

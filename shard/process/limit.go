@@ -11,9 +11,9 @@ import (
 )
 
 // Limit returns how much memory a process may take that shares its machine with others of its kind:
-// the limit of its control groups or, if they have none, its part of the memory of the machine. It
-// is at most the memory of the NUMA nodes to which the process is bound. It is 0 if the system does
-// not say, which only Linux does.
+// the limit of its cgroups or, if they have none, its part of the memory of the machine. It is at
+// most the memory of the NUMA nodes to which the process is bound. It is 0 if the system does not
+// say, which only Linux does.
 func Limit(processes int) int64 { return limitIn(os.DirFS("/"), processes) }
 
 func limitIn(root fs.FS, processes int) int64 {
@@ -28,8 +28,8 @@ func limitIn(root fs.FS, processes int) int64 {
 	return limit
 }
 
-// LimitMayBeHidden reports whether the process sees no limit in its control groups, and cannot see
-// all groups above it. That is so in a container without a limit of its own.
+// LimitMayBeHidden reports whether the process sees no limit in its cgroups, and cannot see all
+// cgroups above it. That is so in a container without a limit of its own.
 func LimitMayBeHidden() bool { return limitMayBeHidden(os.DirFS("/")) }
 
 func limitMayBeHidden(root fs.FS) bool {
@@ -40,9 +40,9 @@ func limitMayBeHidden(root fs.FS) bool {
 	})
 }
 
-// tightestGroup returns the lowest memory limit of the control groups of this process, or 0, and
-// that group's directory. A system may have groups of both versions. memory.high counts, because
-// the kernel throttles a process beyond it. Libraries such as automemlimit do not read it.
+// tightestGroup returns the lowest memory limit of the cgroups of this process, or 0, and that
+// cgroup's directory. A system may have cgroups of both versions. memory.high counts, because the
+// kernel throttles a process beyond it. Libraries such as automemlimit do not read it.
 func tightestGroup(root fs.FS) (lowest int64, group string) {
 	lowest = math.MaxInt64
 	for _, h := range memoryHierarchies(root) {
@@ -58,7 +58,7 @@ func tightestGroup(root fs.FS) (lowest int64, group string) {
 				break
 			}
 		}
-		// Version 1 also tells the limit of the groups that a container cannot see.
+		// Version 1 also tells the limit of the cgroups that a container cannot see.
 		if h.version1 {
 			above := sumOfFields(root, path.Join(h.mount, "memory.stat"), "hierarchical_memory_limit")
 			if above > 0 && above < lowest {
@@ -72,7 +72,7 @@ func tightestGroup(root fs.FS) (lowest int64, group string) {
 	return lowest, group
 }
 
-// hierarchy is a tree of control groups that limits memory: its mount point, and the group of this
+// hierarchy is a tree of cgroups that limits memory: its mount point, and the cgroup of this
 // process.
 type hierarchy struct {
 	mount, own string
@@ -81,7 +81,7 @@ type hierarchy struct {
 
 // memoryHierarchies reads them from /proc.
 func memoryHierarchies(root fs.FS) (all []hierarchy) {
-	groups := map[string]string{} // path of the process's group, by controller; version 2 has none
+	groups := map[string]string{} // path of the process's cgroup, by controller; version 2 has none
 	b, _ := fs.ReadFile(root, "proc/self/cgroup")
 	for line := range strings.Lines(string(b)) {
 		if f := strings.SplitN(strings.TrimSpace(line), ":", 3); len(f) == 3 {
@@ -107,7 +107,7 @@ func memoryHierarchies(root fs.FS) (all []hierarchy) {
 		}
 		mount := strings.TrimPrefix(where[4], "/")
 		below, inside := strings.CutPrefix(groups[controller], strings.TrimSuffix(where[3], "/"))
-		if !inside { // the mount does not show the group: in a container its root is the container's group
+		if !inside { // the mount does not show the cgroup: in a container its root is the container's cgroup
 			below = ""
 		}
 		all = append(all, hierarchy{mount, path.Join(mount, below), controller != ""})

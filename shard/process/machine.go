@@ -18,7 +18,7 @@ func machineMemory(root fs.FS) int64 {
 }
 
 // boundMemory is the memory of the NUMA nodes that the process may use, or 0 if it may use all. Its
-// control group can bind it, and so can a policy, as numactl and systemd set it.
+// cgroup can bind it, and so can a policy, as numactl and systemd set it.
 func boundMemory(root fs.FS) (sum int64) {
 	all := numbersIn(textOf(root, "sys/devices/system/node/has_memory"))
 	if len(all) < 2 {

@@ -84,7 +84,7 @@ type Memory struct {
 	// data in memory until a copy is complete.
 	Twice atomic.Bool
 
-	// Outside is the memory that control groups count and Go's runtime does not: rings in shared
+	// Outside is the memory that cgroups count and Go's runtime does not: rings in shared
 	// memory, the buffers of sockets, and the maps of the kernel programs.
 	Outside atomic.Int64
 	// Rings and Maps are those parts of Outside.
@@ -93,7 +93,7 @@ type Memory struct {
 	plan  atomic.Pointer[Plan]
 	taken atomic.Int64 // by the data of all replicas
 	spare atomic.Int64 // what the process could take beyond what it has, as it was last measured
-	// leftInGroup is the limit of the control group, less what [Memory.neighbors] take.
+	// leftInGroup is the limit of the cgroup, less what [Memory.neighbors] take.
 	leftInGroup atomic.Int64
 	gaps        atomic.Int64
 	compactions atomic.Uint64

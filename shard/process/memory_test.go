@@ -10,8 +10,8 @@ const (
 	gib = 1 << 30
 )
 
-// A process can be in several control groups, of version 1 or 2, mounted anywhere. The lowest
-// memory limit applies.
+// A process can be in several cgroups, of version 1 or 2, mounted anywhere. The lowest memory limit
+// applies.
 func TestTheLimitOfControlGroups(t *testing.T) {
 	v1 := "36 25 0:31 / /sys/fs/cgroup/memory rw,relatime shared:15 - cgroup cgroup rw,memory\n"
 	v2 := "29 23 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw\n"
@@ -48,7 +48,7 @@ func TestTheLimitOfControlGroups(t *testing.T) {
 	}
 }
 
-// Processes divide the memory of their machine, but not the limit of a control group.
+// Processes divide the memory of their machine, but not the limit of a cgroup.
 func TestProcessesDivideOnlyTheMachine(t *testing.T) {
 	root := fstest.MapFS{
 		"proc/meminfo":        {Data: []byte("MemTotal: 3145728 kB\n")},

@@ -13,7 +13,7 @@ import (
 	"github.com/anodekv/anode/internal/wait"
 )
 
-// watchNeighbors records what the process's control group leaves to it, until the context ends.
+// watchNeighbors records what the process's cgroup leaves to it, until the context ends.
 func (m *Memory) watchNeighbors(ctx context.Context, root fs.FS) {
 	const looks = 4 // for each one at the limit, which can change, too
 	var limit int64
@@ -24,7 +24,7 @@ func (m *Memory) watchNeighbors(ctx context.Context, root fs.FS) {
 		}
 		left := int64(math.MaxInt64)
 		if limit > 0 {
-			// A configured limit above that of the group is the operator's decision, as with swap.
+			// A configured limit above that of the cgroup is the operator's decision, as with swap.
 			left = max(limit, m.Plan().Limit) - m.neighbors(root, dir)
 		}
 		m.leftInGroup.Store(left)
@@ -34,9 +34,9 @@ func (m *Memory) watchNeighbors(ctx context.Context, root fs.FS) {
 	}
 }
 
-// neighbors returns the memory in a control group that a node cannot plan: all that is neither its
-// own nor a cache that the kernel takes back. Examples are its Redis server, a dump in a tmpfs, the
-// rings of other nodes, and the buffers of connections.
+// neighbors returns the memory in a cgroup that a node cannot plan: all that is neither its own nor
+// a cache that the kernel takes back. Examples are its Redis server, a dump in a tmpfs, the rings
+// of other nodes, and the buffers of connections.
 func (m *Memory) neighbors(root fs.FS, dir string) int64 {
 	own := sumOfFields(root, "proc/self/status", "RssAnon:", "VmPTE:") << 10
 	if own == 0 {

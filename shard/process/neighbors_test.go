@@ -7,8 +7,8 @@ import (
 	"testing/fstest"
 )
 
-// The group has 1 GiB. The node takes 300 MiB of it, with its rings. The rest of its shared memory
-// is its program in a tmpfs, for which another group pays.
+// The cgroup has 1 GiB. The node takes 300 MiB of it, with its rings. The rest of its shared memory
+// is its program in a tmpfs, for which another cgroup pays.
 func TestNeighborsInAControlGroupCount(t *testing.T) {
 	ended, end := context.WithCancel(t.Context())
 	end()

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// burstBytes is the most that one turn takes of requests without a backlog: about a thousand.
+	// burstBytes is the most that one iteration takes of requests without a backlog: about a
+	// thousand.
 	burstBytes = 256 << 10
 	// fullBatch is the most packets that a socket returns at once, unless it joins them. After
 	// fullIterations such batches in succession it has a long queue.
@@ -17,10 +18,10 @@ const (
 	// packetBytes of a GSO batch count as a packet. That is fewer than it has, because the last GSO
 	// batch of a full batch is usually incomplete.
 	packetBytes = 1 << 10
-	// iterationBytes is what one turn takes from a backlog. After a full batch it takes
+	// iterationBytes is what one iteration takes from a backlog. After a full batch it takes
 	// shortIterationBytes, so that the queue moves out of the socket.
 	iterationBytes, shortIterationBytes = 64 << 10, 8 << 10
-	// maxBacklogBytes bounds a backlog. A turn also takes what exceeds it.
+	// maxBacklogBytes bounds a backlog. An iteration also takes what exceeds it.
 	maxBacklogBytes = 16 << 20
 	// minDatagramCost is the least size with which a datagram counts.
 	minDatagramCost = 1 << 10
@@ -47,7 +48,7 @@ func cost(d *transport.Datagram) int {
 	return max(len(d.Data), minDatagramCost)
 }
 
-// next takes the datagrams that have arrived, and returns those of the next turn.
+// next takes the datagrams that have arrived, and returns those of the next iteration.
 func (b *backlog) next(in []transport.Datagram) []transport.Datagram {
 	clear(b.iteration)
 	b.iteration = b.iteration[:0]

@@ -33,7 +33,7 @@ type busyMeter struct {
 	began, worked time.Duration // of this period
 }
 
-// add counts a turn, and reports whether it has ended a period.
+// add counts an iteration, and reports whether it has ended a period.
 func (m *busyMeter) add(from, to time.Duration) bool {
 	m.worked += to - from
 	length := to - m.began
@@ -46,7 +46,7 @@ func (m *busyMeter) add(from, to time.Duration) bool {
 	return true
 }
 
-// worked records the time of a turn, counted from the start of the loop.
+// worked records the time of an iteration, counted from the start of the loop.
 func (l *Loop) worked(from, to time.Duration) {
 	if !l.busy.add(from, to) {
 		return

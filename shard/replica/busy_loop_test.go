@@ -12,7 +12,7 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-// worker is an engine that works in each turn, and records what it learns about its load.
+// worker is an engine that works in each iteration, and records what it learns about its load.
 type worker struct {
 	listener
 	work time.Duration
@@ -27,7 +27,7 @@ func (e *worker) Ready(replica.Instant) replica.Ready {
 	return replica.Ready{}
 }
 
-// workConn begins a turn after each second of waiting, and closes when no work is left.
+// workConn begins an iteration after each second of waiting, and closes when no work is left.
 type workConn struct {
 	transport.Conn
 	engine *worker

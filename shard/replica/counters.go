@@ -22,8 +22,8 @@ type Counters struct {
 	ClearRefused uint64 `json:"clear_refused" metric:"clear_requests_total,result=refused"`
 	// Unreadable counts the datagrams of clients that did not decrypt. They are in BadFrames, too.
 	Unreadable uint64 `json:"unreadable" metric:"unreadable_requests_total" help:"Requests that could not be decrypted. After a change of keys their clients log in again."`
-	// Dropped counts frames for which one turn had no room, and datagrams that arrived while the
-	// disk failed.
+	// Dropped counts frames for which one iteration had no room, and datagrams that arrived while
+	// the disk failed.
 	Dropped uint64 `json:"dropped" metric:"frames_unsent_total,reason=queue_full" help:"Frames that could not be sent."`
 	// NoAddress counts frames for a replica whose address is not known.
 	NoAddress uint64 `json:"no_address" metric:"frames_unsent_total,reason=unknown_replica"`

@@ -98,12 +98,12 @@ type Ready struct {
 	// CrossShard holds frames for replicas of other shards.
 	CrossShard []CrossShardMessage
 	Replies    []Reply
-	// Flush: the messages leave now and not at the end of the turn, because long work follows.
+	// Flush: the messages leave now and not at the end of the iteration, because long work follows.
 	Flush bool
 	// More: the engine has further duties; call Ready again.
 	More bool
-	// Unfinished means that the engine does some long work in steps, one in each turn. The next
-	// turn does not wait for a datagram.
+	// Unfinished means that the engine does some long work in steps, one in each iteration. The
+	// next iteration does not wait for a datagram.
 	Unfinished bool
 }
 

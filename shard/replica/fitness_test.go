@@ -39,7 +39,8 @@ type alwaysDue struct{ Engine }
 
 func (alwaysDue) NextDeadline() wire.Time { return 0 }
 
-// stallsInTurns stops a leader in each turn, so that its kernel has counted before it can wait.
+// stallsInTurns stops a leader in each iteration, so that its kernel has counted before it can
+// wait.
 func stallsInTurns() string {
 	const ms = wire.Millisecond
 	r := &Replica{fitness: new(fitness.Member), engine: alwaysDue{}}
@@ -67,7 +68,7 @@ func TestOffloadsHideNoStall(t *testing.T) {
 	}
 }
 
-// A leader whose next turn follows at once needs no deadline.
+// A leader whose next iteration follows at once needs no deadline.
 func TestOnlyAWaitAsksForTheDeadline(t *testing.T) {
 	r := &Replica{} // it has no engine to ask
 	o := &r.offload

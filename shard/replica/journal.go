@@ -28,7 +28,7 @@ type Journal interface {
 type AsyncJournal interface {
 	// OnDisk returns the last view and op that survive a power loss.
 	OnDisk() (wire.View, wire.Op)
-	// WriteNow begins to write what was appended. The replica needs a turn when that is done.
+	// WriteNow begins to write what was appended. The replica needs an iteration when that is done.
 	WriteNow()
 }
 

@@ -6,8 +6,8 @@ import (
 	"github.com/anodekv/anode/paxos"
 )
 
-// isLarge reports whether a frame leaves at once. The large frames of a whole turn could exceed the
-// limit of the outbox.
+// isLarge reports whether a frame leaves at once. The large frames of a whole iteration could
+// exceed the limit of the outbox.
 func isLarge(e paxos.Envelope) bool { return len(e.Frame.Body) > wire.HashedAbove }
 
 // claimedBytes bounds the frames whose entries a follower with a journal claims from its offload.
@@ -36,12 +36,14 @@ func (r *Replica) hasRoom(to wire.Addr, bytes int) bool {
 
 // announcing is implemented by an engine that warns its shard before it handles a large request.
 type announcing interface {
-	// Expect reports whether the engine needs a turn before it gets a request of so many bytes.
+	// Expect reports whether the engine needs an iteration before it gets a request of so many
+	// bytes.
 	Expect(t Instant, bytes int) bool
 }
 
-// announces reports whether the engine needs a turn before it gets these datagrams. Even the check
-// of a large frame takes long, so it comes later. Such frames arrive on authenticated connections.
+// announces reports whether the engine needs an iteration before it gets these datagrams. Even the
+// check of a large frame takes long, so it comes later. Such frames arrive on authenticated
+// connections.
 func (r *Replica) announces(t Instant, in []transport.Datagram) (needed bool) {
 	for i := range in {
 		if len(in[i].Data) <= transport.MaxDatagram || r.withheld != nil || r.members.left {

@@ -9,8 +9,8 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-// reusing is an engine that sends three of the largest entries in one turn, from the same memory.
-// Together they exceed the limit of an outbox.
+// reusing is an engine that sends three of the largest entries in one iteration, from the same
+// memory. Together they exceed the limit of an outbox.
 type reusing struct {
 	listener
 	entry []byte

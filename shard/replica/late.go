@@ -9,7 +9,7 @@ import (
 // lenient is implemented by an engine that does not blame others for the time in which it has not
 // run itself.
 type lenient interface {
-	// Late reports by how much a turn begins after the engine's deadline.
+	// Late reports by how much an iteration begins after the engine's deadline.
 	Late(t Instant, by wire.Duration)
 }
 
@@ -38,7 +38,7 @@ func (c *processorClock) since(now wire.Time) wire.Duration {
 }
 
 // reportLate tells the engine if it has missed its deadline, because the machine is busy, the last
-// turn took long, or the replica has paused.
+// iteration took long, or the replica has paused.
 func (r *Replica) reportLate(t Instant) {
 	used := r.processor.since(t.Now)
 	if by := t.Now.Sub(r.dueAt); r.dueAt != 0 && by > times.TickEvery {

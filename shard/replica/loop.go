@@ -15,7 +15,7 @@ import (
 type Clock interface{ Now() Instant }
 
 const (
-	// recvBatch limits the datagrams of one turn, so that timers and replies are not delayed.
+	// recvBatch limits the datagrams of one iteration, so that timers and replies are not delayed.
 	recvBatch = 128
 	// questions limits the waiting calls of [Loop.Do].
 	questions = 64
@@ -36,7 +36,7 @@ type Loop struct {
 	done    chan struct{}
 	backlog backlog
 	busy    busyMeter
-	// outdated: questions wait for the next turn. They never wait for two.
+	// outdated: questions wait for the next iteration. They never wait for two.
 	outdated bool
 }
 
@@ -72,8 +72,8 @@ func (l *Loop) Run(ctx context.Context) error {
 		if err := l.replica.Step(now, iteration, l.conn); err != nil {
 			return err
 		}
-		// The process may have been paused in this turn. Its replica would then claim to be in
-		// step, until the next turn tells it the time.
+		// The process may have been paused in this iteration. Its replica would then claim to be in
+		// step, until the next iteration tells it the time.
 		l.outdated = !l.outdated && time.Since(start)-began > longIteration
 		asked = l.outdated || l.answer()
 		l.worked(began, time.Since(start))
@@ -114,10 +114,10 @@ func (l *Loop) answer() (some bool) {
 // Transport returns the counters of the connection. Any goroutine may call it.
 func (l *Loop) Transport() transport.Stats { return l.conn.Stats() }
 
-// Wake starts a turn, even if no datagram arrives. Any goroutine may call it.
+// Wake starts an iteration, even if no datagram arrives. Any goroutine may call it.
 func (l *Loop) Wake() { l.conn.Wake() }
 
-// Do runs fn in the replica's own goroutine, between two turns, and waits for it.
+// Do runs fn in the replica's own goroutine, between two iterations, and waits for it.
 func (l *Loop) Do(ctx context.Context, fn func(*Replica)) error {
 	ran := make(chan struct{})
 	select {

@@ -253,7 +253,7 @@ func TestAfterAFullJournalMessagesComeBeforeTheTime(t *testing.T) {
 	r := replica.New(replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0), at(0, 1)}, Journal: &fullJournal{}},
 		e, &replica.MemoryDisk{}, replica.UserSpace{})
 	var now replica.Instant
-	for iteration, want := range []int{1, 1, 1, 2} { // the journal has room in the third turn
+	for iteration, want := range []int{1, 1, 1, 2} { // the journal has room in the third iteration
 		now.Now = now.Now.Add(100 * wire.Millisecond)
 		if err := r.Step(now, nil, conn); err != nil || e.ticks != want {
 			t.Fatalf("turn %d: %d ticks, want %d: %v", iteration, e.ticks, want, err)

@@ -55,7 +55,7 @@ func (r *Replica) setNodes(nodes map[string]wire.Addr) {
 	}
 }
 
-// setMembers follows the configuration of the engine. The directory may be behind it, or ahead.
+// setMembers follows the configuration of the engine. The metadata may be behind it, or ahead.
 func (r *Replica) setMembers(m paxos.Membership) {
 	r.unsynced.drop()
 	if m.Self != r.members.Self || !slices.Equal(m.Names, r.members.Names) {
@@ -107,7 +107,7 @@ func (r *Replica) receiver(e *paxos.Envelope) wire.Addr {
 func (r *Replica) Left() bool { return r.members.left }
 
 // setPeers sets the members of the replica's own shard. After a change the offload is fenced and
-// armed again in the next turn, because the kernel would go on with the old addresses.
+// armed again in the next iteration, because the kernel would go on with the old addresses.
 func (r *Replica) setPeers(self wire.ReplicaID, peers []wire.Addr) {
 	if self != r.cfg.Self || !slices.Equal(peers, r.cfg.Peers) {
 		r.offload.moved, r.rejected = true, [wire.MaxReplicas]Rejected{}

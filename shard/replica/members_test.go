@@ -49,8 +49,8 @@ func nodesAt(hosts ...int) map[string]wire.Addr {
 	return nodes
 }
 
-// memberC returns the armed replica of node c among a, b and c. iteration runs one turn of it, and
-// returns what has happened.
+// memberC returns the armed replica of node c among a, b and c. iteration runs one iteration of it,
+// and returns what has happened.
 func memberC(t *testing.T) (n *named, r *replica.Replica, iteration func(...transport.Datagram) string) {
 	n = &named{members: paxos.Membership{Names: []string{"a", "b", "c"}, Self: 2}}
 	r = replica.New(replica.Config{

@@ -20,8 +20,9 @@ import (
 // The calls for a follower are (Arm, (Drain | Claim)*, Fence)*. The node closes the offload after
 // the replica has ended. Closing fences and retires it.
 type Offload interface {
-	// Offers returns the offloads that are possible now. It is called on every turn and must be
-	// cheap. If an offload is no longer possible, the replica switches it off on the next turn.
+	// Offers returns the offloads that are possible now. It is called on every iteration and must
+	// be cheap. If an offload is no longer possible, the replica switches it off on the next
+	// iteration.
 	Offers() Offloads
 
 	// Arm lets the kernel store and acknowledge entries for a follower of a.Leader in a.View, from
@@ -33,7 +34,7 @@ type Offload interface {
 	// are free. Those in a.Taken are not.
 	Arm(a paxos.Arm) error
 	// Exhausted reports that the kernel will soon run out of numbers for ops. The replica then
-	// fences, drains and arms the offload again. It is called on every turn and must be cheap.
+	// fences, drains and arms the offload again. It is called on every iteration and must be cheap.
 	Exhausted() bool
 	// Fence stops the acknowledgements. It waits for entries that are being stored, and calls take
 	// for everything that Drain has not returned, in the same order. Only claimed ops are missing.
@@ -55,7 +56,8 @@ type Offload interface {
 	// Until then it must outlive the process.
 	Release()
 	// AckUntil lets the kernel acknowledge entries and record proposals until a time, on the
-	// boot-time clock; 0 is no limit. It is called on every turn, also before the offload is armed.
+	// boot-time clock; 0 is no limit. It is called on every iteration, also before the offload is
+	// armed.
 	AckUntil(t wire.Time)
 	// Take takes the cells of a proposal that user space records. It fails if one of them is taken,
 	// or if the kernel has recorded a proposal since the last Drain. It is called only while the

@@ -60,9 +60,9 @@ type OffloadStats struct {
 	// Err is why the last attempt to arm the offload failed, or nil.
 	Err error `json:"-"`
 
-	// The ways in which entries came into the log of a follower. The kernel acknowledged Offloaded.
-	// Claimed came to user space while the offload was armed, because the kernel could not handle
-	// them. Plain came while it was not armed.
+	// The paths on which entries came into the log of a follower. The kernel acknowledged
+	// Offloaded. Claimed came to user space while the offload was armed, because the kernel could
+	// not handle them. Plain came while it was not armed.
 	Offloaded uint64 `json:"offloaded" metric:"offload_entries_total,way=offloaded" help:"Entries of a follower: acknowledged by the kernel (offloaded), or by user space while the offload was armed (claimed) or not (plain)."`
 	Claimed   uint64 `json:"claimed" metric:"offload_entries_total,way=claimed"`
 	Plain     uint64 `json:"plain" metric:"offload_entries_total,way=plain"`
@@ -94,8 +94,8 @@ type OffloadStats struct {
 	LongestFence wire.Duration `json:"longest_fence_ns" metric:"offload_fence_longest_seconds" help:"Time that the longest fence took."`
 }
 
-// SetOffloads sets the wanted offloads, from the next turn on. An offload that is switched off is
-// fenced and drained first. With a journal there is [OffloadAck] only if the entries that the
+// SetOffloads sets the wanted offloads, from the next iteration on. An offload that is switched off
+// is fenced and drained first. With a journal there is [OffloadAck] only if the entries that the
 // kernel has acknowledged outlive the process, too, or if it acknowledges none, see ackUntil. It is
 // called in the replica's goroutine.
 func (r *Replica) SetOffloads(wanted Offloads) {
@@ -120,9 +120,9 @@ func (r *Replica) Offload() OffloadStats {
 	return s
 }
 
-// readOffload gives the engine what the kernel has stored and counted since the last turn. It runs
-// before the engine gets new frames. Otherwise a heartbeat would make the core request entries that
-// the kernel has stored already.
+// readOffload gives the engine what the kernel has stored and counted since the last iteration. It
+// runs before the engine gets new frames. Otherwise a heartbeat would make the core request entries
+// that the kernel has stored already.
 func (r *Replica) readOffload(t Instant) {
 	o := &r.offload
 	if until := r.cfg.ackUntil(t.Now); until != 0 {
@@ -189,7 +189,7 @@ func (r *Replica) takeStored(t Instant, f wire.Frame) {
 
 // claim reports whether user space may append an op. An offload that is exhausted might refuse an
 // op that is in the journal already, and that nobody would append then. It is fenced in the next
-// turn, and the leader sends the entry again.
+// iteration, and the leader sends the entry again.
 func (r *Replica) claim(op wire.Op, entry []byte) bool {
 	s := &r.offload.stats
 	switch {
@@ -399,8 +399,8 @@ func (r *Replica) broadcast(f *wire.Frame) (via wire.Addr, ok bool) {
 }
 
 // BeforeWait is called before the replica's goroutine waits for datagrams. It returns for how long
-// to wait at most. now is the time of the last turn. From the call on, the kernel wakes a leader
-// when an op is chosen. If that has happened before, the next turn is due.
+// to wait at most. now is the time of the last iteration. From the call on, the kernel wakes a
+// leader when an op is chosen. If that has happened before, the next iteration is due.
 func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 	if r.withheld != nil {
 		return times.TickEvery
@@ -426,7 +426,7 @@ func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 	case !chosen:
 		r.deadline = min(r.engine.NextDeadline(), r.drainDeadline(now), o.proof.latest)
 	}
-	// A turn that follows at once can be late, too. The kernel counts during a stall.
+	// An iteration that follows at once can be late, too. The kernel counts during a stall.
 	r.dueAt = max(r.tickAt, r.deadline)
 	if chosen || r.unfinished {
 		return 0
@@ -455,7 +455,7 @@ func (o *offloadState) raised() bool {
 
 // drainDeadline returns when to read the kernel's log at the latest. The kernel wakes a follower
 // only when the log is full. So the follower expects as many entries as have arrived since the last
-// turn, and reads about drainBatch at a time. If there were none, the next heartbeat is soon
+// iteration, and reads about drainBatch at a time. If there were none, the next heartbeat is soon
 // enough.
 func (r *Replica) drainDeadline(now wire.Time) wire.Time {
 	o := &r.offload

@@ -9,7 +9,7 @@ import (
 	"github.com/anodekv/anode/internal/wire"
 )
 
-// GSO batches take other ways through drivers and programs than single packets, so they have tests
+// GSO batches take other paths through drivers and programs than single packets, so they have tests
 // of their own. Each is an Accept of op 0 in two pieces; a longer one would fail too often on a
 // network that loses packets. They are sent only while entries travel as GSO batches, because
 // pieces make the receiver's system join packets.

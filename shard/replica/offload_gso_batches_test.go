@@ -14,7 +14,7 @@ const packetBytes = 1400
 
 // hostGSOBatches is the part of a host that concerns GSO batches.
 type hostGSOBatches struct {
-	// large: the leader also sends a GSO batch in each turn.
+	// large: the leader also sends a GSO batch in each iteration.
 	large bool
 	// Faults as those of host, for GSO batches only.
 	deafToGSOBatches, muteToGSOBatches bool

@@ -9,7 +9,7 @@ import (
 	"github.com/anodekv/anode/paxos/times"
 )
 
-// Offloads are tested for as long as they are on, with frames that take the same way as entries.
+// Offloads are tested for as long as they are on, with frames that take the same path as entries.
 //
 //   - A leader broadcasts an Accept of op 0, and asks each follower which of these it has got.
 //   - A follower asks its leader for a read-index probe. The kernel answers that, and the leader
@@ -62,7 +62,8 @@ type provable interface {
 type proof struct {
 	kernel provable // nil if there is nothing to test
 	epoch  uint32
-	// The next round begins in the first turn from due on. The replica wakes up for it at latest.
+	// The next round begins in the first iteration from due on. The replica wakes up for it at
+	// latest.
 	due, latest wire.Time
 	round       wire.Op
 	// got is, by member, the last test of that member that has arrived here. gotGSOBatch is the
@@ -131,7 +132,7 @@ func isProof(f *wire.Frame) bool {
 	return f.Chosen >= proofMark && (f.Kind == wire.KindReadIndexReply || f.Kind == wire.KindReadIndexProbe)
 }
 
-// begin is called when the offload was armed, or has begun to count. The next turn tests it.
+// begin is called when the offload was armed, or has begun to count. The next iteration tests it.
 func (p *proof) begin() {
 	if p.kernel != nil {
 		p.leader.fresh = true
@@ -411,7 +412,7 @@ func (r *Replica) sendProof(to wire.ReplicaID, kind wire.Kind, chosen, op wire.O
 
 // sendAlone sends a frame in a datagram of its own, because the kernel handles no others, and
 // so that no frame of the protocol shares its fate. A connection that fails does so again at the
-// end of the turn.
+// end of the iteration.
 func (r *Replica) sendAlone(to wire.Addr, f *wire.Frame) {
 	_ = r.flush()
 	r.queued(r.out.Put(to, f, r.cfg.Keys.For(f.Kind)))

@@ -15,7 +15,7 @@ import (
 )
 
 // tested is a shard of three on a simulated network, with a model of the kernel in each host.
-// Member 0 leads, and sends one entry in each turn.
+// Member 0 leads, and sends one entry in each iteration.
 type tested struct {
 	t     *testing.T
 	now   wire.Time

@@ -8,7 +8,7 @@ import (
 )
 
 // The offload read. The engine decides what the kernel may answer. The replica connects the two,
-// ends the answers when it stops serving, and tests the way from the kernel to other hosts.
+// ends the answers when it stops serving, and tests the path from the kernel to other hosts.
 
 // caching is implemented by an engine that prepares answers for the kernel.
 type caching interface {

@@ -9,7 +9,7 @@ import (
 type Rejection uint8
 
 const (
-	// WrongKey: their code is wrong, because the two nodes have different keys.
+	// WrongKey: their MAC is wrong, because the two nodes have different keys.
 	WrongKey Rejection = iota + 1
 	// OtherVersion: they have the layout of another version of the protocol.
 	OtherVersion

@@ -8,7 +8,7 @@ import (
 )
 
 // The fast path with Config.AwaitSync. A client commits on the replies to its proposal, so a power
-// cut must not take what they promise. The engine replies at once, and the replica holds the reply
+// loss must not take what they promise. The engine replies at once, and the replica holds the reply
 // until a restart would find all that the journal had by then. To the protocol that is only a late
 // message.
 
@@ -16,7 +16,7 @@ import (
 // entry. With Config.AwaitSync and another journal, a replica answers no proposals.
 type SyncJournal interface {
 	// Positions returns the end of what was appended, and up to where a start after a power loss
-	// would find it. The replica needs a turn when that rises.
+	// would find it. The replica needs an iteration when that rises.
 	Positions() (end, saved uint64)
 }
 
@@ -32,7 +32,8 @@ type unsyncedReply struct {
 }
 
 // hold takes a reply that must not leave before the disk has the journal, and reports whether it
-// did. Also the answer to a repeated proposal waits, although that adds nothing to the journal.
+// did. Also the answer to a retransmitted proposal waits, although that adds nothing to the
+// journal.
 func (u *unsyncedReplies) hold(cfg *Config, reply Reply) bool {
 	if !cfg.AwaitSync || reply.Kind != wire.KindNoted && reply.Kind != wire.KindEarly {
 		return false

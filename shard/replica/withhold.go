@@ -44,8 +44,8 @@ type withheld struct {
 }
 
 // withhold keeps the duties that must not be done yet, and tries again after a time. Messages among
-// them may use memory that is reused after this turn. Entries and replies are kept if the journal
-// is full, which is usual under load. The others are lost, as on a bad network.
+// them may use memory that is reused after this iteration. Entries and replies are kept if the
+// journal is full, which is usual under load. The others are lost, as on a bad network.
 func (r *Replica) withhold(t Instant, d *duties, err error, again wire.Duration) {
 	if r.withheld == nil {
 		r.withheld = &withheld{duties: *d, since: t.Now}
@@ -116,7 +116,7 @@ func (r *Replica) DiskError() error {
 // keep saves the promise among the duties, if there is one, and reports whether the other duties
 // may follow.
 func (r *Replica) keep(t Instant, d *duties) bool {
-	if d.Reload { // the turn ends as in a pause
+	if d.Reload { // the iteration ends as in a pause
 		r.withhold(t, d, ErrReload, 0)
 		return false
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// oldNode is a port of a node without keys, of a version that has no directory and no labels.
+// oldNode is a port of a node without keys, of a version that has no metadata and no labels.
 type oldNode struct {
 	c    *cluster
 	conn transport.Conn

@@ -61,8 +61,9 @@ func refuseOldClient(question *wire.Frame) wire.Frame {
 	return wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, View: question.View, Op: 1}, Body: body}
 }
 
-// answerAdmin takes the facts of a command about nodes, and returns the directory. While encryption
-// is off, that needs the replica key: holders of the client key gain nothing by an upgrade.
+// answerAdmin takes the entries of a command about nodes, and returns the metadata. While
+// encryption is off, that needs the replica key: holders of the client key gain nothing by an
+// upgrade.
 func (d *discovery) answerAdmin(from wire.Addr, question *wire.Frame, user *perm.Record) wire.Frame {
 	reply := wire.Frame{Header: wire.Header{Kind: wire.KindMetadataReply, Op: question.Op}}
 	if !user.IsAdmin() || d.mode == wire.EncryptionOff {
@@ -81,7 +82,7 @@ func (d *discovery) answerAdmin(from wire.Addr, question *wire.Frame, user *perm
 	return reply
 }
 
-// auditCommand logs who has changed the directory, and the result.
+// auditCommand logs who has changed the metadata, and the result.
 func (d *discovery) auditCommand(who ...any) {
 	file, _ := d.entries.file()
 	known := &file.Metadata
@@ -129,5 +130,5 @@ func (d *discovery) promptLogin(in *transport.Datagram, now int64) (usual bool) 
 // alone in its datagram, and goes only to the address that the proof is for.
 func (d *discovery) unreadable(to wire.Addr, nonce wire.View, t wire.Ticket, now int64) {
 	f := wire.Frame{Header: wire.Header{Kind: wire.KindUnreadable, View: nonce, Op: wire.Op(t.Random), Chosen: d.proofs.For(to, now)}}
-	_ = d.conn.Send([]transport.Datagram{{Addr: to, Data: f.AppendHeader(nil)}}) // the question is repeated
+	_ = d.conn.Send([]transport.Datagram{{Addr: to, Data: f.AppendHeader(nil)}}) // the question is retransmitted
 }

@@ -118,7 +118,8 @@ type Config struct {
 	Admin admin.Config
 	Log   *slog.Logger
 	// Join has the addresses of some running nodes, as host:port. A node with an empty data
-	// directory joins their cluster, and never founds one. [Start] waits until one of them answers.
+	// directory joins their cluster, and never bootstraps one. [Start] waits until one of them
+	// answers.
 	Join []string
 	// Joining, if set, is called when the cluster has answered a node that joins, with the
 	// addresses of its nodes. There are none if a Provisional node has just bootstrapped the
@@ -132,8 +133,8 @@ type Config struct {
 	// Reclaim lets a data directory take its name back from the one that has replaced it, unless
 	// that one runs.
 	Reclaim bool
-	// BootstrapWait is how long a node listens before it founds a cluster. Nodes that have joined
-	// it earlier, and that Topology lacks, call it meanwhile. They ask every 50 ms.
+	// BootstrapWait is how long a node listens before it bootstraps a cluster. Nodes that have
+	// joined it earlier, and that Topology lacks, call it meanwhile. They ask every 50 ms.
 	BootstrapWait time.Duration
 }
 

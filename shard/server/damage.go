@@ -21,7 +21,7 @@ import (
 // starts it again. To the protocol that is a restart: the replica loads its journal, or recovers.
 
 // damagePause is the least time between two restarts of a damaged replica, and between two of its
-// hand-overs.
+// leadership transfers.
 const damagePause = 10 * time.Second
 
 // noteDamage takes any error from reading a snapshot, and reports whether the replica is damaged.
@@ -67,7 +67,7 @@ func (n *Node) copyRejected(id topology.ID, source string, err error) {
 type repair struct {
 	text    string    // of the last report
 	endedAt time.Time // when the replica was last ended
-	// The replica hands over view to successor, and has begun to at handedAt.
+	// The replica transfers the leadership of view to successor, and has begun to at handedAt.
 	view      wire.View
 	successor string
 	handedAt  time.Time
@@ -122,8 +122,8 @@ func (r *repair) report(n *Node, s *hosted, severity admin.Severity, text string
 }
 
 // stepAside reports whether a damaged replica may end now. One without a copy on its disk waits
-// until the shard can do without its log, as before an orderly stop. Meanwhile it hands over, so
-// that clients and recovering members get good data.
+// until the shard can do without its log, as before an orderly stop. Meanwhile it transfers
+// leadership, so that clients and recovering members get good data.
 func (r *repair) stepAside(run context.Context, s *hosted, turn uint32) bool {
 	rested := time.Since(r.endedAt) >= damagePause
 	if rested && (s.journal != nil && !s.needsRepair() || s.odd.set.Load()) {

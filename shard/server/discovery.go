@@ -20,11 +20,11 @@ import (
 	"github.com/anodekv/anode/txn/metadata"
 )
 
-// comparedEvery is how often nodes compare their facts.
+// comparedEvery is how often nodes compare their entries.
 const comparedEvery = time.Duration(gossip.AskEvery)
 
 // discovery is the discovery endpoint. At the node's base port it tells clients the layout of the
-// cluster, and other nodes the bootstrap number and the directory. It is the only place that uses
+// cluster, and other nodes the bootstrap number and the metadata. It is the only place that uses
 // the keys of the key file as they are.
 type discovery struct {
 	node *Node
@@ -198,7 +198,7 @@ func (d *discovery) answer(in *transport.Datagram) {
 	})
 	if reply.Kind != 0 {
 		reply.Chosen = d.proofs.For(in.Addr, now)
-		_ = d.out.Put(in.Addr, &reply, d.keys.For(reply.Kind)) // if the outbox is full the answer is lost, and the question is repeated
+		_ = d.out.Put(in.Addr, &reply, d.keys.For(reply.Kind)) // if the outbox is full the answer is lost, and the question is retransmitted
 	}
 	if bad == transport.RejectMAC && good == 0 && d.cipher != nil && d.promptLogin(in, now) {
 		return
@@ -246,7 +246,7 @@ func (d *discovery) describePeers() (all []health.Peer) {
 type topologyReply struct {
 	body   []byte
 	digest uint64
-	// view and facts, a digest, are what it was made from.
+	// view and entries, a digest, are what it was made from.
 	view    *gossip.View
 	entries uint64
 }

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// dutiesEvery is how often a node looks at its duties without a new fact, and busyEvery how
+	// dutiesEvery is how often a node looks at its duties without a new entry, and busyEvery how
 	// often it does while members change.
 	dutiesEvery, busyEvery = time.Second, 20 * time.Millisecond
 	// retryEvery is the pause after a replica could not be started or deleted.
@@ -40,7 +40,7 @@ type keeper struct {
 	loading map[topology.ID]<-chan error
 	// discardedAt is when a journal was last discarded. It is zero when all of them are deleted.
 	discardedAt time.Time
-	// shards is how many shards the directory had when the keeper last looked for promises.
+	// shards is how many shards the metadata had when the keeper last looked for promises.
 	shards  int
 	repairs repairs
 }

@@ -169,7 +169,7 @@ func (n *Node) hostFirst() {
 }
 
 // keptShards returns the shards of which the node has a promise. Unless the node stores its
-// directory, [Config.Disks] is asked only for those that the configuration or the directory gives
+// metadata, [Config.Disks] is asked only for those that the configuration or the metadata gives
 // to the node.
 func (n *Node) keptShards() (ids []topology.ID) {
 	d := &n.view().Metadata

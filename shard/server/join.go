@@ -69,14 +69,14 @@ func (f *entries) findSelf(ctx context.Context, file *metadata.File) (self topol
 	return self, fmt.Errorf("find the address from which this machine reaches the cluster: %w: check join, or set address", err)
 }
 
-// read asks servers for the directory.
+// read asks servers for the metadata.
 func (f *entries) read(ctx context.Context, servers []string, patience time.Duration) (remote.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	return remote.Cluster{Servers: servers, Keys: f.cfg.Keys, LookUp: f.cfg.resolver().LookUp}.Read(ctx)
 }
 
-// join asks the other nodes of the configuration for the directory, until one gives it.
+// join asks the other nodes of the configuration for the metadata, until one gives it.
 func (f *entries) join(ctx context.Context) (metadata.Metadata, error) {
 	servers := f.cfg.servers()
 	if len(servers) == 0 {

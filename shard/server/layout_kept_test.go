@@ -11,7 +11,7 @@ import (
 )
 
 // servedOnce returns a stopped cluster whose shards have served, with the files of a version that
-// has no directory.
+// has no metadata.
 func servedOnce(t *testing.T, top topology.Topology) *cluster {
 	c := newCluster(t, top, bothKeys)
 	for _, n := range top.Nodes {

@@ -119,7 +119,7 @@ func TestALayoutIsKept(t *testing.T) {
 	singleKeys(t, top, db)
 }
 
-// Without the file of the directory, as after an upgrade, the promises check the layout.
+// Without the file of the metadata, as after an upgrade, the promises check the layout.
 func TestAShardOfOneKeepsItsLayout(t *testing.T) {
 	top := layOut(1, 1, 1)
 	c := servedOnce(t, top)

@@ -159,7 +159,7 @@ func (s *secured) relay(change func(answer *wire.Frame) bool) (address string) {
 				data = append(f.AppendHeader(nil), f.Body...)
 				bothKeys.Client.Seal(data)
 			}
-			_, _ = conn.WriteToUDPAddrPort(data, to) // the question is repeated
+			_, _ = conn.WriteToUDPAddrPort(data, to) // the question is retransmitted
 		}
 	})
 	return conn.LocalAddr().String()

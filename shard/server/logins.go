@@ -106,7 +106,7 @@ func (s *loginService) answer(w *login.Waiting) (datagram []byte, ok bool) {
 	return datagram, ok
 }
 
-// flush sends the replies that are ready. The client repeats a request whose reply is lost.
+// flush sends the replies that are ready. The client retransmits a request whose reply is lost.
 func (s *loginService) flush(conn transport.Sender) {
 	for range len(s.replies) {
 		_ = conn.Send([]transport.Datagram{<-s.replies})

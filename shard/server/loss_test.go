@@ -101,8 +101,7 @@ func TestAllNodesRestartAtOnce(t *testing.T) {
 	if v, err := db.Get(within(t, patience), "k"); !errors.Is(err, client.ErrNotFound) {
 		t.Fatalf("a new group holds %q, %v", v, err)
 	}
-	// The client's session is lost, too. Its first request fails, and the client must not repeat
-	// it.
+	// The client's session is lost, too. Its first request fails, and the client must not retry it.
 	if err := db.Put(within(t, patience), "k", []byte("w")); err != nil && !errors.Is(err, client.ErrOutcomeUnknown) {
 		t.Fatal(err)
 	}

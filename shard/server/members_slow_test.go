@@ -136,7 +136,7 @@ func TestSlowAChangeOutlastsRestartsAndIsCancelled(t *testing.T) {
 	check()
 }
 
-// joined reports whether the directory has a node.
+// joined reports whether the metadata has a node.
 func (e *elastic) joined(name string) bool {
 	return slices.ContainsFunc(e.entries().Nodes, func(n metadata.Node) bool { return n.Name == name })
 }

@@ -44,7 +44,7 @@ func newElastic(t *testing.T, nodes, shards int, durability server.Durability) *
 	return e
 }
 
-// startElastic founds such a cluster.
+// startElastic bootstraps such a cluster.
 func startElastic(t *testing.T, nodes, shards int, durability server.Durability) *elastic {
 	e := newElastic(t, nodes, shards, durability)
 	for _, n := range e.topology.Nodes {
@@ -96,7 +96,7 @@ func (e *elastic) run(names ...string) {
 	}
 }
 
-// entries returns the directory.
+// entries returns the metadata.
 func (e *elastic) entries() metadata.Metadata {
 	e.tb.Helper()
 	state, err := remote.Cluster{Servers: e.running(), Keys: e.keys}.Read(within(e.tb, patience))

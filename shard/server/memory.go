@@ -63,7 +63,7 @@ type machineShare struct {
 	readAt time.Time
 }
 
-// of returns the share. The limit of a control group can change at any time.
+// of returns the share. The limit of a cgroup can change at any time.
 func (s *machineShare) of(nodes int) int64 {
 	if nodes != s.nodes || time.Since(s.readAt) >= memoryWatch/2 {
 		*s = machineShare{nodes, cmp.Or(process.Limit(nodes), s.limit), time.Now()}

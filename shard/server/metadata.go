@@ -22,7 +22,7 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// entries is the node's copy of the directory. It gives the [gossip.Core] a lock, a clock, its file
+// entries is the node's copy of the metadata. It gives the [gossip.Core] a lock, a clock, its file
 // and the name service, and [discovery] gives it a socket. Any goroutine may use it.
 type entries struct {
 	cfg       *Config
@@ -53,7 +53,7 @@ type entries struct {
 	task   diskTask // needs no lock
 }
 
-// fileVersion tells the contents of the file apart. A node can take its name without a new fact.
+// fileVersion tells the contents of the file apart. A node can take its name without a new entry.
 type fileVersion struct {
 	digest uint64
 	name   string
@@ -77,7 +77,7 @@ func (f *entries) use(fn func(*gossip.Core)) {
 	fn(f.core)
 }
 
-// query is [facts.use] for a function with a result.
+// query is [entries.use] for a function with a result.
 func query[T any](f *entries, fn func(*gossip.Core) T) (result T) {
 	f.use(func(c *gossip.Core) { result = fn(c) })
 	return result
@@ -106,7 +106,7 @@ func (f *entries) publish(add func(*metadata.Metadata) (news bool)) {
 	})
 }
 
-// awaitOthers waits until the nodes that answer have the same facts as this one, and these are in
+// awaitOthers waits until the nodes that answer have the same entries as this one, and these are in
 // its view. It gives up after two rounds of questions.
 func (f *entries) awaitOthers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*comparedEvery)
@@ -116,8 +116,8 @@ func (f *entries) awaitOthers(ctx context.Context) {
 	}
 }
 
-// load returns the stored directory, or an empty one with a new ID. The promises and the
-// other nodes make up for a file that cannot be read.
+// load returns the stored metadata, or empty metadata with a new ID. The promises and the other
+// nodes make up for a file that cannot be read.
 func (f *entries) load() (file metadata.File, found bool) {
 	if f.data != nil {
 		b, err := parse.ReadFile(filepath.Join(f.data.path, metadata.FileName), metadata.MaxFileBytes)
@@ -137,9 +137,9 @@ func (f *entries) load() (file metadata.File, found bool) {
 	return metadata.File{Disk: drawNumber()}, false
 }
 
-// save syncs the directory if it has changed, or if its file is gone, and renews the view.
-// The node goes on if that fails, because its replicas can work on a full disk. They keep the
-// earlier facts then: after a restart the node must not turn back to a node that it has given up.
+// save syncs the metadata if it has changed, or if its file is gone, and renews the view. The node
+// goes on if that fails, because its replicas can work on a full disk. They keep the earlier
+// entries then: after a restart the node must not turn back to a node that it has given up.
 func (f *entries) save() {
 	f.saving.Lock()
 	defer f.saving.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// A node can learn its own fact from others, if it has crashed before it could save that. Then its
+// A node can learn its own entry from others, if it has crashed before it could save that. Then its
 // name is all that is new in the file. Without the name, the data directory would count as empty.
 func TestANameIsSavedWithoutANewEntry(t *testing.T) {
 	self := metadata.Node{Name: "n0", Disks: 1, Disk: 5, Host: "host0", Port: 7000}

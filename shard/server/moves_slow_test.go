@@ -127,7 +127,7 @@ func (e *elastic) awaitSaved(name, other string) {
 	})
 }
 
-// publishRemoval tells n0 that a node is removed. It waits for the fact about that node, which the
+// publishRemoval tells n0 that a node is removed. It waits for the entry about that node, which the
 // others save before they answer with it.
 func (e *elastic) publishRemoval(name string) {
 	e.tb.Helper()

@@ -20,7 +20,8 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// switchTime bounds the wait for a replica that switches its offloads, which takes a few turns.
+// switchTime bounds the wait for a replica that switches its offloads, which takes a few
+// iterations.
 const switchTime = 5 * time.Second
 
 // offloads attaches the kernel programs of a node, and gives each replica its part of them.

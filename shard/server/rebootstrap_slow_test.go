@@ -26,7 +26,7 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// storedGeneration returns the generation of shard 0 in the directory of a node, or -1.
+// storedGeneration returns the generation of shard 0 in the metadata of a node, or -1.
 func storedGeneration(c *cluster, name string) int {
 	b, _ := os.ReadFile(filepath.Join(c.dir, name, "directory"))
 	if f, err := metadata.Decode(b); err == nil && f.Metadata.Shard(0).Served {

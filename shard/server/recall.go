@@ -16,7 +16,7 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// recall finds the directory with which the node starts, and its own address. The directory comes
+// recall finds the metadata with which the node starts, and its own address. The metadata comes
 // from the data directory, or else from the cluster that the node is to join. It is built from the
 // configuration only if no shard is known to have served with it: in a new cluster, and at an
 // upgrade. Otherwise nodes that a shard has left could form it again.
@@ -91,7 +91,7 @@ func (f *entries) checkOwner(file *metadata.File) error {
 	return nil
 }
 
-// resume goes on with the stored directory, unless the promises are of another bootstrap: an
+// resume goes on with the stored metadata, unless the promises are of another bootstrap: an
 // earlier version has begun again in the data directory.
 func (n *Node) resume(ctx context.Context, file *metadata.File, past *gossip.Config) error {
 	top := file.Metadata.Topology()
@@ -111,7 +111,7 @@ func (n *Node) resume(ctx context.Context, file *metadata.File, past *gossip.Con
 	return n.entries.checkJoin(ctx, &file.Metadata)
 }
 
-// build makes the directory from the configuration, the promises, and what the file has. It adds to
+// build makes the metadata from the configuration, the promises, and what the file has. It adds to
 // past what they say about the data directory.
 func (n *Node) build(file *metadata.File, past *gossip.Config) (metadata.Metadata, error) {
 	f, top, stored := &n.entries, &n.cfg.Topology, &file.Metadata
@@ -122,7 +122,7 @@ func (n *Node) build(file *metadata.File, past *gossip.Config) (metadata.Metadat
 		if err != nil {
 			return built, fmt.Errorf("shard %d: %w", place.Group, err)
 		}
-		// No replica writes incarnation 0: with it, the owner of the disks founds the cluster.
+		// No replica writes incarnation 0: with it, the owner of the disks bootstraps the cluster.
 		witness = witness && written && (p.Formation.Stage != paxos.Unformed || p.Formation.LossEpoch > 0 || p.Incarnation == 0)
 		if !written {
 			continue
@@ -187,7 +187,7 @@ func (c *Config) founds() bool {
 }
 
 // keptLayout compares the layout in the configuration with the one in a data directory that has no
-// complete directory.
+// complete metadata.
 type keptLayout struct {
 	top *topology.Topology
 	// same: a replica has served with the configured layout. other is another layout to which a
@@ -215,7 +215,7 @@ func (k *keptLayout) add(place topology.ReplicaRef, p *paxos.Promise, configured
 	}
 }
 
-// check returns why the node must not start on its data directory, or nil. The stored directory
+// check returns why the node must not start on its data directory, or nil. The stored metadata
 // counts, too: another layout can give a node only shards for which it has no promise. These would
 // begin empty.
 func (k *keptLayout) check(stored *metadata.Metadata, path string) error {

@@ -54,7 +54,7 @@ func (d *discovery) askPage(to wire.Addr) {
 
 func (d *discovery) putRecords(to wire.Addr, h wire.Header, body []byte) {
 	h.Cluster, h.Chosen = d.cluster, wire.Op(d.entries.standing().Number)
-	_ = d.out.Put(to, &wire.Frame{Header: h, Body: body}, d.keys.Replica) // the question is repeated
+	_ = d.out.Put(to, &wire.Frame{Header: h, Body: body}, d.keys.Replica) // the question is retransmitted
 }
 
 // exchangeRecords takes a question or an answer. Records have secrets, so a node that would send

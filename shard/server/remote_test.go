@@ -12,7 +12,7 @@ import (
 	"github.com/anodekv/anode/shard/gossip/remote"
 )
 
-// A directory above the size of a small datagram, and above that at which replicas need a stream,
+// Metadata above the size of a small datagram, and above that at which replicas need a stream,
 // reaches a node in every way, from the holder of the replica key and from an admin.
 func TestLargeDirectoryIsPublished(t *testing.T) {
 	t.Parallel()

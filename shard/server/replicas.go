@@ -70,7 +70,7 @@ func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64
 	id, v := s.Shard, n.view()
 	news := n.entries.news(v, id)
 	first := news.First()
-	first.Bootstrap = n.bootstrap.Load() // the directory may not be on disk
+	first.Bootstrap = n.bootstrap.Load() // the metadata may not be on disk
 	promise, err := replica.Boot(s.disk, first)
 	if err != nil {
 		return nil, err

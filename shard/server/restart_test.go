@@ -119,7 +119,7 @@ func TestSlowAPowerCutOfAllHosts(t *testing.T) {
 	for round := range 4 {
 		for _, key := range keys {
 			err := db.Put(within(t, patience), key, []byte(fmt.Sprint(round)))
-			if errors.Is(err, client.ErrOutcomeUnknown) { // it was repeated, and its session has ended
+			if errors.Is(err, client.ErrOutcomeUnknown) { // it was retransmitted, and its session has ended
 				err = db.Put(within(t, patience), key, []byte(fmt.Sprint(round)))
 			}
 			if err != nil {

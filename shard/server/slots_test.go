@@ -18,7 +18,7 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// amend changes the directory as a command does.
+// amend changes the metadata as a command does.
 func (e *elastic) amend(change func(*metadata.Metadata)) {
 	e.tb.Helper()
 	d := e.entries()
@@ -112,7 +112,7 @@ func TestRemovedShardLeavesNothing(t *testing.T) {
 		d.AddSlots(slots.Entry{Shard: 1, Version: 1 << 20, Removed: true})
 	}
 	e.amend(remove)
-	// n1 hears of it when its replica runs. n2 has ended between the fact and the deletion.
+	// n1 hears of it when its replica runs. n2 has ended between the entry and the deletion.
 	path := filepath.Join(e.dir, "n2", metadata.FileName)
 	content, _ := os.ReadFile(path)
 	file, err := metadata.Decode(content)

@@ -346,7 +346,7 @@ type moveClock struct {
 	began               time.Time
 }
 
-// since takes the present progress. The wait goes on while attempts are cancelled and repeated.
+// since takes the present progress. The wait goes on while attempts are cancelled and retried.
 func (c *moveClock) since(now time.Time, p *slots.Progress) time.Duration {
 	idle := p.Waits == "" && !p.Reclaiming && p.Step == "" && p.Cancelled == c.cancelled
 	if c.cancelled = p.Cancelled; c.began.IsZero() || idle || c.finished != p.Finished || p.Bytes > c.bytes {

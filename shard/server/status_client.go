@@ -236,7 +236,7 @@ func (d *discovery) answerStatus(to wire.Addr, question *wire.Frame, proof wire.
 				View: question.View, Chosen: proof},
 			Body: status.ReplyBody.Append(nil, &parts[i]), Ticket: question.Ticket,
 		}
-		// If the outbox is full the answer is lost, and the question is repeated.
+		// If the outbox is full the answer is lost, and the question is retransmitted.
 		_ = d.out.Put(to, &f, d.keys.For(f.Kind))
 	}
 }

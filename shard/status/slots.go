@@ -1,6 +1,6 @@
 package status
 
-// Share counts the hash slots of one shard, by the facts that a node knows.
+// Share counts the hash slots of one shard, by the entries that a node knows.
 type Share struct {
 	// Owned are those that it has now, and Wanted those that it has when the plan is carried out.
 	// Awaited are the wanted ones that have yet to arrive.

@@ -37,8 +37,8 @@ var (
 	errContended = errors.New("other commands change the plan at the same time")
 )
 
-// ReplacePlan publishes a directory with a new plan, unless the nodes have a later plan than that
-// directory. It gives the plan its version. The timeout is for each round.
+// ReplacePlan publishes metadata with a new plan, unless the nodes have a later plan than that
+// metadata. It gives the plan its version. The timeout is for each round.
 func (c Cluster) ReplacePlan(ctx context.Context, timeout time.Duration, read *metadata.Metadata, plan metadata.Plan) (State, error) {
 	r := replacement{
 		draw: rand.Uint64,

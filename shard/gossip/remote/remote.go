@@ -1,4 +1,4 @@
-// Package remote reads the directory from the base ports of nodes, and adds facts to it. Commands
+// Package remote reads the metadata from the base ports of nodes, and adds entries to it. Commands
 // and joining nodes use it. If the cluster has keys, it needs both keys of the key file, or, unless
 // encryption is off, the credential of an admin.
 //
@@ -30,7 +30,7 @@ import (
 )
 
 const (
-	// askEvery is how often a question is repeated.
+	// askEvery is how often a question is retransmitted.
 	askEvery = 25 * time.Millisecond
 	// patience is how long to wait for the other nodes once the first has answered.
 	patience = 500 * time.Millisecond
@@ -70,32 +70,32 @@ type Presence uint8
 const (
 	// Silent: it has not. Perhaps another node has answered at its address.
 	Silent Presence = iota
-	// Old: a version without facts about nodes has answered at its address.
+	// Old: a version without entries about nodes has answered at its address.
 	Old
-	// Answers: it has answered under its name. After [Cluster.Publish], it has the facts on disk.
+	// Answers: it has answered under its name. After [Cluster.Publish], it has the entries on disk.
 	Answers
 )
 
 // State is what the nodes have answered.
 type State struct {
-	// Metadata has the facts of all answers.
+	// Metadata has the entries of all answers.
 	Metadata metadata.Metadata
 	// Nodes lacks those that are silent.
 	Nodes map[string]Presence
-	// Encryption is the weakest mode of the nodes that have given their directory.
+	// Encryption is the weakest mode of the nodes that have given their metadata.
 	Encryption wire.Encryption
 
 	ballot metadata.Ballot // the highest one in the answers
 }
 
-// Read asks the servers, and then all nodes of the directory. It waits for a first answer until the
+// Read asks the servers, and then all nodes of the metadata. It waits for a first answer until the
 // context ends, and half a second more if some node is silent, or a second by TCP.
 func (c Cluster) Read(ctx context.Context) (State, error) {
 	return c.Publish(ctx, &metadata.Metadata{})
 }
 
-// Publish gives the nodes a directory that was read and then changed. It succeeds if at least one
-// node has synced its facts, or later ones; this node tells the others. It waits like
+// Publish gives the nodes metadata that was read and then changed. It succeeds if at least one
+// node has synced its entries, or later ones; this node tells the others. It waits like
 // [Cluster.Read]. For a new plan, use [Cluster.ReplacePlan].
 func (c Cluster) Publish(ctx context.Context, entries *metadata.Metadata) (State, error) {
 	return c.exchange(ctx, &metadata.News{Metadata: *entries})
@@ -133,16 +133,16 @@ func (c Cluster) exchange(ctx context.Context, question *metadata.News) (State, 
 type visit struct {
 	Cluster
 	entries  *metadata.Metadata
-	body     []byte // of the question, with the facts
+	body     []byte // of the question, with the entries
 	state    State
 	base     *baseport.Client
 	turnEnds time.Time // if nothing is heard; zero for never
 	targets  []*target
-	added    []metadata.Node // the facts from which there are targets
-	// answeredAt is when the first node gave its directory, and oldAt when the first old one
+	added    []metadata.Node // the entries from which there are targets
+	// answeredAt is when the first node gave its metadata, and oldAt when the first old one
 	// answered.
 	answeredAt, oldAt time.Time
-	// why is the likely reason for which no node has given its directory. It is nil while nothing
+	// why is the likely reason for which no node has given its metadata. It is nil while nothing
 	// is heard.
 	why error
 	// needsQuorum: the visit waits for most nodes of shard 0 until its context ends.
@@ -150,7 +150,7 @@ type visit struct {
 }
 
 // target is an address to ask. A greeting brings the cluster ID and a proof of the sender's
-// address. The question for the directory needs both.
+// address. The question for the metadata needs both.
 type target struct {
 	addr      wire.Addr
 	name      string // empty for a server
@@ -180,7 +180,7 @@ func Split(address string) (host string, port uint16, err error) {
 	return host, uint16(number), nil
 }
 
-// addNodes adds the nodes of the directory that are not asked yet.
+// addNodes adds the nodes of the metadata that are not asked yet.
 func (v *visit) addNodes(ctx context.Context) {
 	for _, n := range v.state.Metadata.Nodes {
 		if n.Removed || slices.Contains(v.added, n) {
@@ -199,7 +199,7 @@ func (v *visit) addNodes(ctx context.Context) {
 	}
 }
 
-// reaches reports whether an address of the directory means the same here. That of another
+// reaches reports whether an address of the metadata means the same here. That of another
 // machine's loopback does not.
 func (v *visit) reaches(ip netip.Addr) bool {
 	first := v.targets[0].addr.Addr()
@@ -207,7 +207,7 @@ func (v *visit) reaches(ip netip.Addr) bool {
 }
 
 func (v *visit) run(ctx context.Context, servers []wire.Addr) error {
-	// A base port has no streams, so the largest directory must travel as a datagram.
+	// A base port has no streams, so the largest metadata must travel as a datagram.
 	conn, err := baseport.Open(v.Transport, servers[0], v.Keys, transport.Options{DatagramBytes: transport.MaxDatagram})
 	if err != nil {
 		return err
@@ -232,7 +232,7 @@ func (v *visit) run(ctx context.Context, servers []wire.Addr) error {
 	return v.failure()
 }
 
-// refused reports whether no node will ever give its directory.
+// refused reports whether no node will ever give its metadata.
 func (v *visit) refused() bool {
 	return errors.Is(v.why, errDenied) || errors.Is(v.why, login.ErrRevoked)
 }
