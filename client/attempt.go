@@ -9,22 +9,22 @@ import (
 	"github.com/anodekv/anode/txn/coordinator/times"
 )
 
-// attempt is one run of the function of an Update or a View. It is also the function's context.
+// attempt is one call of the function of an Update or a View. It is also the function's context.
 type attempt struct {
 	context.Context
 	c        *Client
 	began    time.Time
 	priority Urgency
-	// contender is shared by the runs of a transaction. It is nil until one of them needs it.
+	// contender is shared by the attempts of a transaction. It is nil until one of them needs it.
 	contender *contender
 	rank      atomic.Uint64 // of its turn, or 0
 	hot       []string      // the keys for which it has waited without a conflict
-	// pipelined means that the caller has chosen [Pipelined]. Only the first run may use that, so
-	// that the failures of others cannot repeat a transaction for ever.
+	// pipelined means that the caller has chosen [Pipelined]. Only the first attempt may use that,
+	// so that the failures of others cannot make a transaction retry for ever.
 	pipelined, mayPipeline bool
 }
 
-// newAttempt returns the transaction of a run. last is that of the run before, or nil.
+// newAttempt returns the transaction of an attempt. last is that of the attempt before, or nil.
 func (c *Client) newAttempt(ctx context.Context, last *Txn, readOnly bool, o *options) *Txn {
 	both := &struct { // in one allocation
 		attempt attempt
@@ -57,8 +57,8 @@ func (r *attempt) contend() *contender {
 	return r.contender
 }
 
-// endTurn ends the turn after the last run. Transactions that only read a key need not take turns
-// at it.
+// endTurn ends the turn after the last attempt. Transactions that only read a key need not take
+// turns at it.
 func (r *attempt) endTurn(b *buffer) {
 	if r.contender == nil {
 		return

@@ -150,8 +150,8 @@ func (b *buffer) recordScan(cur *cursor) {
 func (b *buffer) recordPages(cur *cursor) { b.valid = cur.consistent }
 
 // needsValidation reports whether the shards must get the buffer before its transaction may end.
-// anyMoment means that the reads may show any one moment since the transaction began. If they do,
-// it waits for the followers that have not confirmed them yet.
+// anyTimestamp means that the reads may show any one moment since the transaction began. If they
+// do, it waits for the followers that have not confirmed them yet.
 func (b *buffer) needsValidation(ctx context.Context, c *conn.Conn, anyTimestamp bool) bool {
 	if !b.valid && (!anyTimestamp || b.hasWritten() || !b.showsOneTimestamp()) {
 		return true

@@ -217,7 +217,7 @@ func TestAnErrorRollsBackAndComesOutAsItIs(t *testing.T) {
 }
 
 // If fn reads one account before a transfer and the other after it, and returns an error because of
-// that, Update runs it again.
+// that, Update retries it.
 func TestAnErrorFromReadsThatDoNotBelongTogetherIsNotBelieved(t *testing.T) {
 	db, ctx := newFake(t, 3).open(), within(t, patience)
 	must(t, db.Put(ctx, "x", []byte("50")))

@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-// endedInside returns the result of a run whose function has committed or rolled back by itself,
-// and has then returned err. No result hides that the commit has taken effect, or may have.
+// endedInside returns the result of an attempt whose function has committed or rolled back by
+// itself, and has then returned err. No result hides that the commit has taken effect, or may have.
 func (t *Txn) endedInside(err error) (again bool, _ error) {
 	switch err = cmp.Or(err, t.failed, t.writeFailed); {
 	case t.committed && err != nil && t.hasWritten():

@@ -178,8 +178,8 @@ func (t *Txn) passedBefore(no *Error, upToNo []condition) bool {
 	return !slices.ContainsFunc(upToNo, func(c condition) bool { return !passed[c.key] })
 }
 
-// readTogether returns the values that keys had at one moment. It locks none, as the further runs
-// of a View would at a hot key.
+// readTogether returns the values that keys had at one moment. It locks none, as the further
+// attempts of a View would at a hot key.
 func readTogether(ctx context.Context, c *Client, keys []string) ([][]byte, error) {
 	read := func(ctx context.Context, tx *Txn) ([][]byte, error) { return tx.GetAll(ctx, keys...) }
 	values, err := ViewValue(ctx, c, read, Attempts(1))

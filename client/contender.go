@@ -10,31 +10,31 @@ import (
 	"github.com/anodekv/anode/txn/turn"
 )
 
-// maxPromptAttempts bounds the runs without a pause. If a transaction still loses, turns do not
+// maxPromptAttempts bounds the attempts without a pause. If a transaction still loses, turns do not
 // help: its function may write its own keys with the Client.
 const maxPromptAttempts = 8
 
 // contender is a transaction that has met a conflict or a contended key. It prepares the further
-// runs.
+// attempts.
 type contender struct {
 	ownTurn
 	policy turn.Policy
 	step   turn.Step
-	// last is the buffer of the run that has failed, and related the function of its [bulk].
+	// last is the buffer of the attempt that has failed, and related the function of its [bulk].
 	last    *buffer
 	related func(key string) string
 	losses  int
-	// reserved are the keys for which the next run asks with its first read, if it has no turn.
+	// reserved are the keys for which the next attempt asks with its first read, if it has no turn.
 	reserved []string
 }
 
-// lost records the conflict of a run, and reports whether the next one begins without a pause,
+// lost records the conflict of an attempt, and reports whether the next one begins without a pause,
 // because its reads or its turn wait at the leaders.
 func (w *contender) lost(t *Txn, conflict *Error, took time.Duration) (atOnce bool) {
 	attempt := turn.Attempt{Wrote: t.hasWritten(), Took: wire.Duration(took)}
 	attempt.Small = len(t.entries)+len(t.cursors) <= txn.MaxQueuedKeys &&
 		!slices.ContainsFunc(t.cursors, func(cur *cursor) bool { return attempt.Wrote || cur.rounds > 1 })
-	// If the versions of its moment are gone, a reader must keep the writers away, too.
+	// If the versions of its timestamp are gone, a reader must keep the writers away, too.
 	attempt.Wrote = attempt.Wrote || errors.Is(t.failed, ErrTooOld)
 	e := t.find(conflict.Key)
 	rewrote := e != nil && e.read && e.written && attempt.Small

@@ -148,7 +148,7 @@ func hasCopy(copies []Copy, g wire.ShardID) bool {
 	return slices.ContainsFunc(copies, func(held Copy) bool { return held.Shard == uint32(g) })
 }
 
-// dropForeign drops the pairs of a copy that another shard has taken. If the facts of two shards
+// dropForeign drops the pairs of a copy that another shard has taken. If the entries of two shards
 // name a slot, it belongs to the one that has changed last.
 func (c *cursor) dropForeign(s *shardCursor) {
 	if !s.next.Copy {

@@ -44,7 +44,7 @@ func TestPacketsAndEntriesOfCalls(t *testing.T) {
 			{"rmw2", 13, 1, func() error { return inUpdate(readAndWrite)(ctx, db, fresh(0), fresh(0)) }},
 			{"rmw2 of two shards", 40, 4, func() error { return inUpdate(readAndWrite)(ctx, db, fresh(0), fresh(1)) }},
 		} {
-			const calls = 80 // the median is that of a client which has learned its ways
+			const calls = 80 // the median is that of a client which has learned its paths
 			var sent, logged []int64
 			for range calls {
 				d.must(row.call())

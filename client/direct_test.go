@@ -15,7 +15,7 @@ import (
 )
 
 // If the client is idle, the caller's goroutine sends the request itself while the loop sleeps. If
-// that request is lost, the loop must wake up to repeat it.
+// that request is lost, the loop must wake up to retransmit it.
 func TestALoopThatSleepsIsWokenForWhatIsDue(t *testing.T) {
 	f := newFake(t, 1)
 	ctx := within(t, patience)
@@ -74,7 +74,7 @@ func TestAParkedLoopTakesOver(t *testing.T) {
 }
 
 // A transaction over two shards is complete for its caller before both shards have the outcome. If
-// the message to one of them is lost, the parked loop must wake up in time to repeat it.
+// the message to one of them is lost, the parked loop must wake up in time to retransmit it.
 func TestAParkedLoopRepeatsTheOutcome(t *testing.T) {
 	f := newFake(t, 2)
 	ctx := within(t, patience)

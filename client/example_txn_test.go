@@ -119,7 +119,7 @@ func ExampleViewValue() {
 	// Output: 2 <nil>
 }
 
-// Begin returns a transaction that is not repeated after a conflict.
+// Begin returns a transaction that is not retried after a conflict.
 func ExampleClient_Begin() {
 	db, stop := exampleCluster()
 	defer stop()
@@ -185,7 +185,7 @@ func ExampleClient_Outcome() {
 			err = nil
 		}
 	}
-	if err != nil { // it was not applied, so it can be repeated
+	if err != nil { // it was not applied, so it can be retried
 		err = db.Put(ctx, "order/1", []byte("book"))
 	}
 	fmt.Println(err)

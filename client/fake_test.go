@@ -247,7 +247,7 @@ func (f *fake) reply(g *fakeShard, self wire.ReplicaID, out *transport.Outbox, r
 	}
 }
 
-// on changes one shard between two turns.
+// on changes one shard between two iterations.
 func (f *fake) on(g int, fn func(*fakeShard)) {
 	f.shards[g].mu.Lock()
 	defer f.shards[g].mu.Unlock()

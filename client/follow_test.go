@@ -35,9 +35,9 @@ type changing struct {
 
 type changingNode struct {
 	conns [2]transport.Conn // base port and replica
-	// stale, if set, is what the node says in place of the directory.
+	// stale, if set, is what the node says in place of the metadata.
 	stale *txn.TopologyReply
-	// asked counts the questions for the directory, and bodies the answers that had it.
+	// asked counts the questions for the metadata, and bodies the answers that had it.
 	asked, bodies int
 }
 
@@ -160,7 +160,7 @@ func (c *changing) config() client.Config {
 	return client.Config{Servers: []string{c.known.Topology.Nodes[0].Host + ":7000"}, Key: testKey[:], Conn: conn}
 }
 
-// open returns a client. Unless it polls, only its calls can lead it to the directory.
+// open returns a client. Unless it polls, only its calls can lead it to the metadata.
 func (c *changing) open(polls bool) *client.Client {
 	db, err := client.Open(within(c.t, patience), c.config())
 	must(c.t, err)
@@ -285,7 +285,7 @@ func TestClientsFollow(t *testing.T) {
 	}
 }
 
-// Only a node that has missed the change answers. It need not send the same directory again.
+// Only a node that has missed the change answers. It need not send the same metadata again.
 func TestAStaleNodeTakesNoClientBack(t *testing.T) {
 	t.Parallel()
 	c := newChanging(t, "10.0.0.1", "a")

@@ -37,7 +37,7 @@ func TestFork(t *testing.T) {
 	check(early.Commit(ctx), client.ErrConflict)
 }
 
-// After a conflict, a view reads at a held moment. Its fork reads and validates in the present.
+// After a conflict, a view reads at a locked snapshot. Its fork reads and validates in the present.
 func TestForkLeavesALockedTimestamp(t *testing.T) {
 	db := anodetest.Start(t, anodetest.Nodes(1), anodetest.Shards(1)).Open(t)
 	var fork *client.Txn

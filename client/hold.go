@@ -14,13 +14,13 @@ import (
 	"github.com/anodekv/anode/txn/turn"
 )
 
-// Held moments. A function that only reads, and keeps losing, reads at one past time.
+// Locked snapshot reads. A function that only reads, and keeps losing, reads at one past time.
 //
 // A snapshot alone would not be strictly serializable. The shards reach its time one after the
 // other, so with unequal clocks it can have a write and lack an earlier one. Here the transaction
 // that finds the time also locks keys. At one instant it has all locks. Earlier writes of the keys
 // have earlier times than its commit, and later ones have later times. Other keys count only if
-// they have not changed from before the locks until the end of the run.
+// they have not changed from before the locks until the end of the attempt.
 
 // lockedTimestamp locks the keys of the turn for an instant, and returns the time of that. The turn
 // lets the writers that have locks finish, and keeps new ones away meanwhile.
@@ -42,8 +42,8 @@ func (o *ownTurn) lockedTimestamp(ctx context.Context, op string) (txn.Timestamp
 	return now.at.Time, err
 }
 
-// hold lets a new run read at a moment at which the keys of the last run were locked, or more. If
-// that is not possible, it reads the present.
+// hold lets a new attempt read at a timestamp at which the keys of the last attempt were locked, or
+// more. If that is not possible, it reads the present.
 func (n *contention) hold(ctx context.Context, b *buffer, w *contender) error {
 	step := w.step
 	o := n.turn
@@ -92,11 +92,11 @@ func (o *ownTurn) commonPrefix(others turn.Spans) []byte {
 	return bytes.TrimRightFunc(prefix, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) })
 }
 
-// leaveTimestamp lets a run go on in the present, because it reads a shard that knows nothing of
-// its moment. The commit then validates all of its reads.
+// leaveTimestamp lets an attempt go on in the present, because it reads a shard that knows nothing
+// of its timestamp. The commit then validates all of its reads.
 func (b *buffer) leaveTimestamp() { b.at = 0 }
 
-// sendHeld is send for a run that has read at a held moment.
+// sendHeld is send for an attempt that has read at a locked snapshot.
 func (n *contention) sendHeld(ctx context.Context, s sender, b *buffer, writes bool) error {
 	o, rest := n.turn, b
 	if b.at != 0 && (!writes || !b.hasWritten()) {
@@ -108,8 +108,8 @@ func (n *contention) sendHeld(ctx context.Context, s sender, b *buffer, writes b
 	if !s.c.conn.Layout().Kept(o.layout, slots.All()) { // a former owner may have answered
 		return newError("commit", "", ErrConflict, errReadMoved)
 	}
-	// The position of an answer about the past says nothing. The state at the moment includes what
-	// its shard had applied before the locks.
+	// The position of an answer about the past says nothing. The state at the timestamp includes
+	// what its shard had applied before the locks.
 	for i := range rest.entries {
 		e := &rest.entries[i]
 		switch p := o.partOf(e.key); {
@@ -137,7 +137,7 @@ func (n *contention) sendHeld(ctx context.Context, s sender, b *buffer, writes b
 	return s.send(ctx, b, writes)
 }
 
-// unlocked returns the reads that had no lock at the moment.
+// unlocked returns the reads that had no lock at the timestamp.
 func (o *ownTurn) unlocked(b *buffer) *buffer {
 	rest := &buffer{}
 	for i := range b.entries {

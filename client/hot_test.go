@@ -45,8 +45,9 @@ func (h *hotCluster) add(ctx context.Context, c *client.Client, _ int) error {
 	return inUpdate(addToFirst)(ctx, c, h.key, h.otherKey())
 }
 
-// behind runs a pipelined Update with one attempt, whose first run reads the announced value "7".
-// That is committed only if front is nil. The run then ends with rest, and later ones write "8".
+// behind runs a pipelined Update with Attempts(1), whose first attempt reads the announced value
+// "7". That is committed only if front is nil. The attempt then ends with rest, and later ones
+// write "8".
 func (h *hotCluster) behind(front, rest function) (read []string, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -87,7 +88,7 @@ func (h *hotCluster) failElsewhere(ctx context.Context, tx *client.Txn) error {
 	return tx.CompareAndSwap(ctx, h.otherKey(), []byte("absent"), nil)
 }
 
-// reads expects what the runs of behind read, for several ends of the first run.
+// reads expects what the attempts of behind read, for several ends of the first attempt.
 func (h *hotCluster) reads(want string, front function, ends ...function) error {
 	for i, rest := range ends {
 		read, err := h.behind(front, rest)

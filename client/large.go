@@ -182,7 +182,7 @@ func (t *Txn) countingPages(l *slots.Layout, keys []string) (pages []coordinator
 	return pages, nil
 }
 
-// addRelated adds the prefixes that belong to the keys and scans of a run.
+// addRelated adds the prefixes that belong to the keys and scans of an attempt.
 func (o *ownTurn) addRelated(b *buffer, related func(key string) string) {
 	if related == nil {
 		return

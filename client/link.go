@@ -9,8 +9,8 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// These types have the methods that package link describes. Each holds only a pointer, so that it
-// becomes an interface without an allocation.
+// These types have the methods that package private describes. Each holds only a pointer, so that
+// it becomes an interface without an allocation.
 type (
 	linkedClient struct{ *Client }
 	linkedTxn    struct{ *Txn }

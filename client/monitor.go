@@ -40,7 +40,7 @@ type Monitor struct {
 	servers []string    // of the configuration
 	nodes   []monitored // as in the topology
 	nonce   wire.View   // of the last question
-	// metadataNonce is that of the questions for the directory in the present call. heard: one of
+	// metadataNonce is that of the questions for the metadata in the present call. heard: one of
 	// them was answered.
 	metadataNonce wire.View
 	heard         bool
@@ -210,7 +210,7 @@ func (m *Monitor) receive(a *baseport.Answer) (news, refused bool) {
 		switch n := &m.nodes[i]; {
 		case n.addr != a.From || n.answer != nil:
 		case a.Again:
-			_ = m.askStatus(n, false) // the question is repeated
+			_ = m.askStatus(n, false) // the question is retransmitted
 		default:
 			refused = n.read(m.d.Known.Topology.Nodes[i].Name, a.Frames) || refused
 		}
@@ -254,7 +254,7 @@ func (n *monitored) take(parts *status.Collector, body []byte) (refused bool) {
 	return false
 }
 
-// A monitor follows the nodes of its cluster. Each call of Status asks them for the directory, too,
+// A monitor follows the nodes of its cluster. Each call of Status asks them for the metadata, too,
 // and the servers of the configuration if no node answers.
 
 // resolve resolves the names of hosts whose addresses are not known, or that were silent in the
@@ -284,15 +284,15 @@ func (m *Monitor) resolveServers(ctx context.Context) []wire.Addr {
 	return append(first, other...)
 }
 
-// askMetadata asks for the directory. The question has a datagram of its own, because a node
+// askMetadata asks for the metadata. The question has a datagram of its own, because a node
 // answers only one question in each.
 func (m *Monitor) askMetadata(addrs ...wire.Addr) {
 	for _, to := range addrs {
-		_ = m.d.Base.Ask(to, conn.TopologyRequest(m.metadataNonce, m.d.Bootstrap, m.d.Digest)) // the question is repeated
+		_ = m.d.Base.Ask(to, conn.TopologyRequest(m.metadataNonce, m.d.Bootstrap, m.d.Digest)) // the question is retransmitted
 	}
 }
 
-// readMetadata takes what a datagram says about the directory. It reports whether there are nodes
+// readMetadata takes what a datagram says about the metadata. It reports whether there are nodes
 // to be asked that were not known, or not at this address.
 func (m *Monitor) readMetadata(frames []wire.Frame) (news bool) {
 	for _, f := range frames {
@@ -313,7 +313,7 @@ func (m *Monitor) readMetadata(frames []wire.Frame) (news bool) {
 	return news
 }
 
-// setNodes replaces the directory, and keeps the answers of the nodes that are where they were.
+// setNodes replaces the metadata, and keeps the answers of the nodes that are where they were.
 func (m *Monitor) setNodes(known txn.TopologyReply) (news bool) {
 	nodes := make([]monitored, len(known.Topology.Nodes))
 	for i, node := range known.Topology.Nodes {

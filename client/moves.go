@@ -15,7 +15,7 @@ import (
 )
 
 // Slots move between shards. A call that names only keys takes the layout that is in force when it
-// starts, and [Client.do] repeats it after a move. A call that names shards, or positions in their
+// starts, and [Client.do] retries it after a move. A call that names shards, or positions in their
 // logs, belongs to the layout in which it was made. In any other it fails with errMoved, and its
 // caller makes it anew.
 

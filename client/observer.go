@@ -67,7 +67,7 @@ func observe[T any](ctx context.Context, c *Client, op Op, do func(context.Conte
 		c.observer.End(ctx, r)
 	}()
 	v, err := do(ctx, &r)
-	if r.Err = err; hasKind(err, errMoved) { // it is repeated, and the caller gets no error
+	if r.Err = err; hasKind(err, errMoved) { // it is retried, and the caller gets no error
 		r.Err = nil
 	}
 	r.record(err)

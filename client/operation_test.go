@@ -145,8 +145,8 @@ func TestOperationsAndConflicts(t *testing.T) {
 	}
 }
 
-// Answers are lost, so that requests are repeated. Each addition counts once, and returns a number
-// that no other one returns.
+// Answers are lost, so that requests are retransmitted. Each addition counts once, and returns a
+// number that no other one returns.
 func TestAdditionsAreExactlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 1)

@@ -30,7 +30,7 @@ var errUncommitted = errors.New("the run has read a value that was not committed
 
 func uncommittedConflict() *Error { return newError("commit", "", ErrConflict, errUncommitted) }
 
-// isPipelined reports whether there is an open turn that takes tentative values. o may be nil.
+// isPipelined reports whether there is an open turn that takes uncommitted values. o may be nil.
 func (o *ownTurn) isPipelined() bool { return o.isOpen() && len(o.Reads) > 0 }
 
 // joinPipeline waits for a pipelined turn if some keys are hot. The answer has the values of that
@@ -56,7 +56,7 @@ func (t *Txn) joinPipeline(ctx context.Context, op string, keys []string) (rest 
 	}
 	n.hasQueued = true
 	if others := slices.DeleteFunc(slices.Clone(keys), here); len(others) > 0 {
-		if err := t.readAll(ctx, op, others); err != nil { // nobody waits for this run yet
+		if err := t.readAll(ctx, op, others); err != nil { // nobody waits for this attempt yet
 			return nil, err
 		}
 		keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return slices.Contains(others, key) })
@@ -99,8 +99,8 @@ func (t *Txn) readInNewTurn(ctx context.Context, op string, hot, keys []string) 
 	return answered, err
 }
 
-// leavePipeline lets a run go on with ordinary turns. Others wait for a pipelined one whatever its
-// age, so that one must not wait at a further shard.
+// leavePipeline lets an attempt go on with ordinary turns. Others wait for a pipelined one whatever
+// its age, so that one must not wait at a further shard.
 func (n *contention) leavePipeline() {
 	n.attempt.mayPipeline = false
 	if n.turn.isPipelined() {
@@ -109,7 +109,8 @@ func (n *contention) leavePipeline() {
 	}
 }
 
-// finishUncommitted ends a run that has read tentative values. err is the result of its function.
+// finishUncommitted ends an attempt that has read uncommitted values. err is the result of its
+// function.
 func (t *Txn) finishUncommitted(ctx context.Context, err error) (again bool, _ error) {
 	failure := t.failed
 	if cmp.Or(err, t.failed, t.writeFailed) == nil && !t.done && t.canCompare() {
@@ -130,8 +131,8 @@ func (t *Txn) finishUncommitted(ctx context.Context, err error) (again bool, _ e
 	return true, uncommittedConflict()
 }
 
-// canCompare reports whether a conditional write can stand for each tentative read. If the key has
-// that value at the commit, a read at the commit would have returned the same.
+// canCompare reports whether a conditional write can stand for each uncommitted read. If the key
+// has that value at the commit, a read at the commit would have returned the same.
 func (b *buffer) canCompare() bool {
 	return !slices.ContainsFunc(b.entries, func(e entry) bool {
 		return e.uncommitted && (!e.written || e.write.Op != txn.OpSet || e.needsVersion)

@@ -10,7 +10,7 @@ import (
 	"github.com/anodekv/anode/internal/transport"
 )
 
-// idleCounter counts the turns of a client that begin without a datagram.
+// idleCounter counts the iterations of a client that begin without a datagram.
 type idleCounter struct {
 	transport.Conn
 	turns atomic.Uint64

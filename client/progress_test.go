@@ -38,14 +38,14 @@ func expect(ok bool, what ...any) {
 	}
 }
 
-// set lets the rival write the number of the run.
+// set lets the rival write the number of the attempt.
 func (s *scene) set(ctx context.Context, keys ...string) {
 	for _, key := range keys {
 		expect(s.rival.Put(ctx, key, fmt.Append(nil, s.runs)) == nil, "no put")
 	}
 }
 
-// update runs a function until it ends, for 8 runs at most.
+// update runs a function until it ends, for 8 attempts at most.
 func (s *scene) update(fn function) error {
 	s.runs = 0
 	return s.db.Update(s.ctx, func(ctx context.Context, tx *client.Txn) error { s.runs++; return fn(ctx, tx) }, client.Attempts(8))
@@ -82,7 +82,8 @@ func keysOf(ctx context.Context, tx *client.Txn, prefix string) (n int) {
 	return n
 }
 
-// atLockedTimestamp loses two runs, calls third in the one that holds {t}a, and returns the runs.
+// atLockedTimestamp loses two attempts, calls third in the one that holds {t}a, and returns the
+// attempts.
 func (s *scene) atLockedTimestamp(third func(context.Context, *client.Txn)) int {
 	err := s.update(func(ctx context.Context, tx *client.Txn) error {
 		if valuesOf(ctx, tx, "{t}a"); s.runs <= 3 {

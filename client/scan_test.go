@@ -335,7 +335,7 @@ func TestSnapshotsOfThePast(t *testing.T) {
 	c := newFake(t, 3).open()
 	ctx := within(t, patience)
 	put(t, c, "sa", "sb", "sc")
-	time.Sleep(time.Millisecond) // the commit above and the moment below differ by a clock
+	time.Sleep(time.Millisecond) // the commit above and the timestamp below differ by a clock
 	then := time.Now()
 	time.Sleep(time.Millisecond)
 	if err := c.Delete(ctx, "sb"); err != nil {

@@ -16,7 +16,8 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// together makes n calls that the client's loop takes in one turn, and returns when they are over.
+// together makes n calls that the client's loop takes in one iteration, and returns when they are
+// over.
 func together(db *client.Client, n int, call func(i int)) {
 	var all sync.WaitGroup
 	db.Controls().WhileIterating(n, func() {

@@ -53,7 +53,7 @@ func (c *Client) SnapshotWith(ctx context.Context, copies []Copy) (*Snapshot, er
 	return s, nil
 }
 
-// snapshotBeside returns a snapshot with a moment of the shards that have no copy.
+// snapshotBeside returns a snapshot with a timestamp of the shards that have no copy.
 func (c *Client) snapshotBeside(ctx context.Context, copies []Copy) (*Snapshot, error) {
 	for {
 		s := &Snapshot{c: c, copies: copies, readTime: readTime{at: lastWrite(copies)}}
@@ -97,8 +97,8 @@ func (c *Client) timestampAt(ctx context.Context, op string, l *slots.Layout, sh
 	return now, err
 }
 
-// retryTimestamp repeats a moment while it fails because a shard has a new leader, or keys are
-// locked.
+// retryTimestamp retries the call for a timestamp while it fails because a shard has a new leader,
+// or keys are locked.
 func (c *Client) retryTimestamp(ctx context.Context, op string, try func(context.Context) error) error {
 	return c.retry(ctx, Op{Name: op}, options{}, nil, func(ctx context.Context) (again bool, err error) {
 		err = try(ctx)
@@ -109,7 +109,7 @@ func (c *Client) retryTimestamp(ctx context.Context, op string, try func(context
 	})
 }
 
-// commitTimestamp makes a call for a moment. It writes nothing, so an unknown outcome is a
+// commitTimestamp makes a call for a timestamp. It writes nothing, so an unknown outcome is a
 // conflict.
 func (c *Client) commitTimestamp(ctx context.Context, op string, k *conn.Call) (Stamp, error) {
 	if err := c.do(ctx, k, op, ""); err != nil {
@@ -177,7 +177,7 @@ func (s *Snapshot) used() {
 	}
 }
 
-// begin returns a transaction that reads at the snapshot's moment. It needs no commit.
+// begin returns a transaction that reads at the snapshot's timestamp. It needs no commit.
 func (s *Snapshot) begin() *Txn {
 	return &Txn{c: s.c, readOnly: true, buffer: buffer{readTime: s.readTime}, versions: conn.Reader{Bounded: true}}
 }

@@ -147,7 +147,7 @@ func TestExactlyOnceAcrossConnections(t *testing.T) {
 }
 
 // No answer arrives by UDP when the client is opened, then all do, and then none again. The
-// requests arrive all the time, so they are repeated over TCP after they have taken effect.
+// requests arrive all the time, so they are retransmitted over TCP after they have taken effect.
 func TestTransportFollowsTheNetwork(t *testing.T) {
 	cluster := anodetest.Start(t, anodetest.Shards(2), func(cfg *local.Config) { cfg.Open, cfg.FastCommits = true, true })
 	blocked := func() client.Config {

@@ -130,7 +130,7 @@ func TestRoundTripsOfAPipeline(t *testing.T) {
 					return row.body(ctx, tx, d.keyAt(0, "common"), d.keyAt(i%row.shards, fmt.Sprint(i, "/")))
 				}, client.Pipelined())
 			})
-			sum := 0.0 // commits with one shard and with two end in shards
+			sum := 0.0 // commits with one shard and with two end in groups
 			for _, gap := range took.gaps {
 				sum += gap
 			}

@@ -40,7 +40,7 @@ func (z zoning) between(a, b int) time.Duration {
 	return far
 }
 
-// wrongPath compares each kind of call with the better of its two ways.
+// wrongPath compares each kind of call with the better of its two paths.
 func (z zoning) wrongPath(t *testing.T, disks []time.Duration) (wrong string) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDistantAt(t, 1, 3, far, sites{between: z.between, disks: disks})

@@ -150,7 +150,7 @@ func (c reminderCase) wrong(t *testing.T) (wrong string) {
 				reminders = append(reminders, s.requests(g, turn.KeepVersions))
 			}
 			time.Sleep(firstReminder)
-			for g, seen := range reminders { // before the commit, whose turn can send one, too
+			for g, seen := range reminders { // before the commit, whose iteration can send one, too
 				if len(seen()) > 0 {
 					got = append(got, g)
 				}

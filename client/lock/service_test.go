@@ -45,9 +45,9 @@ func scan(ctx context.Context, tx *client.Txn) error {
 	return nil
 }
 
-// inATurn runs a transaction that scans all keys. It loses runs to a writer until it has a turn at
-// them, and then calls fn with a time before that turn. It returns how many further runs it has
-// needed.
+// inATurn runs a transaction that scans all keys. It loses attempts to a writer until it has a turn
+// at them, and then calls fn with a time before that turn. It returns how many further attempts it
+// has needed.
 func (s *scene) inATurn(lost int, fn func(before time.Time)) (more int) {
 	runs := 0
 	var before time.Time

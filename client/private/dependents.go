@@ -15,7 +15,7 @@ type Dependents interface {
 type impatient struct{}
 
 // Impatient returns a context for a commit whose caller wants to learn soon which key is in its
-// way. Each run is sent again only once, in a turn at all of its keys.
+// way. Each attempt is sent again only once, in a turn at all of its keys.
 func Impatient(ctx context.Context) context.Context { return context.WithValue(ctx, impatient{}, true) }
 
 // IsImpatient reports whether a context comes from [Impatient].

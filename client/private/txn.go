@@ -40,12 +40,12 @@ type Large interface {
 	Exist(ctx context.Context, keys []string) ([]bool, error)
 	// ReadVersions reads keys whose versions the commit must validate, and not only their values.
 	ReadVersions(ctx context.Context, keys []string) error
-	// SetRelated names the prefix that belongs to a key, or "". A held moment after a conflict
-	// covers all of it, because the next run may read other keys there.
+	// SetRelated names the prefix that belongs to a key, or "". A locked snapshot after a conflict
+	// covers all of it, because the next attempt may read other keys there.
 	SetRelated(prefixOf func(key string) string)
-	// Held reports whether the run reads at a held moment.
+	// Held reports whether the attempt reads at a locked snapshot.
 	Held() bool
-	// Uncommitted reports whether the run has read a value that was only announced.
+	// Uncommitted reports whether the attempt has read a value that was only announced.
 	Uncommitted() bool
 	// WrittenTTL returns the time to live that the transaction has given to a known key, or 0.
 	WrittenTTL(key string) time.Duration

@@ -14,8 +14,8 @@ const (
 	// startCalls is the number of waiting calls of a lane that are sent together. The shard works
 	// on them while the client prepares the next ones.
 	startCalls = 256
-	// iterationCost is the cost of large calls after which a turn starts no further one. To copy
-	// and encrypt them takes about a millisecond, during which answers and small calls wait.
+	// iterationCost is the cost of large calls after which an iteration starts no further one. To
+	// copy and encrypt them takes about a millisecond, during which answers and small calls wait.
 	iterationCost = 1024
 	// maxWaiting bounds the calls that wait in a lane.
 	maxWaiting = 1 << 16
@@ -218,8 +218,8 @@ func (a *admission) startWaiting(now wire.Time, start func(wire.Time, *Call)) (m
 	return moved
 }
 
-// endIteration reports whether large calls may wait only for the next turn. Another lane is first
-// then.
+// endIteration reports whether large calls may wait only for the next iteration. Another lane is
+// first then.
 func (a *admission) endIteration() (more bool) {
 	if a.spent == 0 {
 		return false

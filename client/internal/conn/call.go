@@ -22,7 +22,7 @@ const (
 	Read Kind = iota
 	Scan
 	Commit
-	Timestamp // a moment for a snapshot
+	Timestamp // a timestamp for a snapshot
 	Outcome
 	Watch // a round of a watch
 	Users
@@ -42,11 +42,11 @@ type Call struct {
 	Scanned []coordinator.Part // of Commit: the ranges that the transaction has read
 	Stamped bool               // of Commit: the caller wants its stamp
 	Counter string             // of Commit: a contended key to which it adds, or ""
-	Turn    *turn.Request      // of Turn, or the one in which a Commit or a Moment is made
+	Turn    *turn.Request      // of Turn, or the one in which a Commit or a Timestamp is made
 	Round   []watch.Request    // of Watch
 	Users   *UsersCall         // of Users
 	Gate    *GateCall          // of Gate
-	Shards  []wire.ShardID     // of Moment
+	Shards  []wire.ShardID     // of Timestamp
 	ID      txn.ID             // of Outcome
 	// InTurn means that the caller of a Turn has one already, so others may wait for it.
 	InTurn bool
@@ -93,7 +93,7 @@ type ReadOptions struct {
 	ForUpdate bool
 	Age       wire.Duration
 	Alone     bool          // it shares no request, because it may wait for a lock
-	Turn      uint64        // the rank of a pipelined turn whose tentative values it takes, or 0
+	Turn      uint64        // the rank of a pipelined turn whose uncommitted values it takes, or 0
 	During    uint64        // the rank of the turn in which its transaction runs, or 0
 	At        txn.Timestamp // 0 is the present
 	// TimeOfDay means that At was read from a clock. Otherwise it is the time of a commit.

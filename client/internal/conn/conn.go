@@ -26,8 +26,9 @@ import (
 
 // Conn is a connection to a cluster. It is safe for concurrent use.
 //
-// Its loop owns the coordinator and the socket, and works in turns. A turn handles all datagrams
-// and calls that have arrived, and sends the resulting requests in as few datagrams as possible.
+// Its loop owns the coordinator and the socket, and works in iterations. An iteration handles all
+// datagrams and calls that have arrived, and sends the resulting requests in as few datagrams as
+// possible.
 //
 // If there is only one call at a time, its goroutine does all of that itself, and the loop is
 // parked. This saves waking another thread for every answer.
@@ -60,14 +61,14 @@ type Conn struct {
 	resume   chan struct{} // has a buffer of one
 	single   atomic.Int32  // how many calls in succession were the only one
 
-	// turning is held during a turn, and by whoever else sends. It is taken before mu.
+	// turning is held during an iteration, and by whoever else sends. It is taken before mu.
 	turning sync.Mutex
 	out     *transport.Outbox
 	batcher batcher
 
-	// mu protects the fields below. A turn releases it to decrypt, encrypt, send or yield, so that
-	// callers can withdraw their calls meanwhile. addrs, cipher and follower change only under both
-	// mutexes.
+	// mu protects the fields below. An iteration releases it to decrypt, encrypt, send or yield, so
+	// that callers can withdraw their calls meanwhile. addrs, cipher and follower change only under
+	// both mutexes.
 	mu        sync.Mutex
 	coord     *batch.Coordinator
 	addrs     [][]wire.Addr // by shard and replica
@@ -83,12 +84,12 @@ type Conn struct {
 	probe     probe
 
 	idle         time.Duration // times.IdleSleep, except in tests
-	dueAt        wire.Time     // the next deadline, at the end of the last turn
+	dueAt        wire.Time     // the next deadline, at the end of the last iteration
 	sleepsUntil  wire.Time     // if nothing arrives
-	iterationDue bool          // there is work for another turn at once
+	iterationDue bool          // there is work for another iteration at once
 	pace         pace
 	shutdown     shutdown
-	over         bool // there is no further turn
+	over         bool // there is no further iteration
 }
 
 // Start starts the loop of a connection to a cluster that was discovered.

@@ -29,7 +29,7 @@ func (t Controls) Sleeps(d time.Duration) bool {
 // Parked reports whether the loop leaves the receiving to the callers.
 func (t Controls) Parked() bool { return t.Conn.parked.Load() }
 
-// WhileIterating runs start, and lets the loop make no turn until n calls are queued.
+// WhileIterating runs start, and lets the loop make no iteration until n calls are queued.
 func (t Controls) WhileIterating(n int, start func()) {
 	t.Conn.turning.Lock()
 	defer t.Conn.turning.Unlock()

@@ -9,11 +9,12 @@ import (
 	"github.com/anodekv/anode/txn/coordinator/times"
 )
 
-// A single caller makes the turns itself, while the loop is parked.
+// A single caller makes the iterations itself, while the loop is parked.
 
-// tryDirect makes a turn for one call in the caller's goroutine. It does so only if the client has
-// nothing else to do, because the loop sleeps then, and waking it costs more than the turn.
-// Otherwise it returns false, and the call must be queued, so that it can share a datagram.
+// tryDirect makes an iteration for one call in the caller's goroutine. It does so only if the
+// client has nothing else to do, because the loop sleeps then, and waking it costs more than the
+// iteration. Otherwise it returns false, and the call must be queued, so that it can share a
+// datagram.
 func (c *Conn) tryDirect(k *Call) bool {
 	if !c.turning.TryLock() {
 		return false
@@ -51,9 +52,9 @@ func (c *Conn) awaitDirect(ctx context.Context, k *Call) {
 	}
 }
 
-// receiveDirect makes turns until a call is complete. It returns false if the loop must take over:
-// if the answer takes long, other calls have come, the context has ended, or something else is due
-// before the loop looks.
+// receiveDirect makes iterations until a call is complete. It returns false if the loop must take
+// over: if the answer takes long, other calls have come, the context has ended, or something else
+// is due before the loop looks.
 func (c *Conn) receiveDirect(ctx context.Context, k *Call) bool {
 	defer c.receiver.Unlock()
 	for sleep := time.Duration(times.DirectWait); ; {
@@ -97,7 +98,7 @@ func (c *Conn) park(received bool) bool {
 		if c.env.Wait(context.Background(), c.resume, longest) || c.single.Load() == calls {
 			break
 		}
-		longest = c.parkTime(true, true) // callers have made the turns meanwhile
+		longest = c.parkTime(true, true) // callers have made the iterations meanwhile
 	}
 	env.Await(c.env, c.receiver)
 	return true
@@ -117,7 +118,7 @@ func (c *Conn) parkTime(already, received bool) time.Duration {
 	// The deadline of the next request may be earlier than that of an open one.
 	due := c.nextDeadline()
 	active := received && due != wire.Time(never)
-	// The callers' last turn may be long ago, and a reminder must not wait for two sleeps.
+	// The callers' last iteration may be long ago, and a reminder must not wait for two sleeps.
 	longest := min(c.sleepTime(now, due, active), time.Duration(c.needs.remindAt.Sub(now))+c.idle)
 	switch {
 	case !c.coord.AwaitsVotes():

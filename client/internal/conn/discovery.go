@@ -177,7 +177,7 @@ func (d *Discovery) read(in *transport.Datagram) (found bool, err error) {
 	d.heard = true
 	a := d.Base.Read(in)
 	if a.Again {
-		_ = d.Base.Ask(a.From, TopologyRequest(d.Nonce, 0, 0)) // it is repeated
+		_ = d.Base.Ask(a.From, TopologyRequest(d.Nonce, 0, 0)) // it is retransmitted
 	}
 	if a.LoggedIn {
 		return false, ErrNoAnswer

@@ -8,9 +8,9 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// A client times its questions for the directory, and so knows how far each node is. Its requests
-// tell a leader which members are nearer. A leader that is far from its followers hands over only
-// to one of those, see package fitness.
+// A client times its questions for the metadata, and so knows how far each node is. Its requests
+// tell a leader which members are nearer. A leader that is far from its followers transfers
+// leadership only to one of those, see package fitness.
 
 // A node is nearer than another if its round trip is shorter by [times.LeastGain], and by the
 // other's divided by gainShare.

@@ -64,8 +64,8 @@ func (c *Conn) submit(ctx context.Context, k *Call) error {
 	return nil
 }
 
-// withdraw cancels a call in its caller's goroutine, and so waits for no turn. Requests have their
-// own copies of keys and values. It returns the last stage of the call.
+// withdraw cancels a call in its caller's goroutine, and so waits for no iteration. Requests have
+// their own copies of keys and values. It returns the last stage of the call.
 func (c *Conn) withdraw(k *Call) stage {
 	defer c.wake()
 	c.mu.Lock()

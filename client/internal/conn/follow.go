@@ -22,10 +22,10 @@ import (
 )
 
 // Nodes come and go, and get other addresses. A client follows by asking base ports for the
-// directory: all that it knows when the coordinator says so, and otherwise one each second. Without
+// metadata: all that it knows when the coordinator says so, and otherwise one each second. Without
 // the latter, all nodes that an idle client knows could retire unnoticed.
 
-// follower is what a client knows of the directory. The loop's mu protects it.
+// follower is what a client knows of the metadata. The loop's mu protects it.
 type follower struct {
 	bootstrap uint64
 	family    hosts.Family // of the nodes
@@ -34,7 +34,8 @@ type follower struct {
 	known  txn.TopologyReply
 	digest uint64 // of the last answer with a body
 	ports  basePorts
-	// distances are by shard. They change only in a turn, so a turn may read them without mu.
+	// distances are by shard. They change only in an iteration, so an iteration may read them
+	// without mu.
 	distances []memberDistances
 	// nonce is that of the questions since the last poll, and nonce-1 of those before.
 	nonce    wire.View
@@ -122,7 +123,7 @@ func (c *Conn) send(n *basePort) {
 	if n.addr.IsValid() {
 		n.distance.ask(c.Now())
 		question := TopologyRequest(n.nonce, c.follower.bootstrap, c.follower.digest)
-		c.unlocked(func() { _ = c.base.Ask(n.addr, question) }) // it is repeated
+		c.unlocked(func() { _ = c.base.Ask(n.addr, question) }) // it is retransmitted
 	}
 }
 
@@ -205,8 +206,8 @@ func DecodeTopology(body []byte) (r txn.TopologyReply, ok bool) {
 	return r, true
 }
 
-// relocate takes over the present members and addresses, and repeats the requests to the shards in
-// which they have changed.
+// relocate takes over the present members and addresses, and retransmits the requests to the shards
+// in which they have changed.
 func (c *Conn) relocate(now wire.Time, before *txn.TopologyReply) {
 	f, old := &c.follower, c.addrs
 	top := f.known.Topology
@@ -229,7 +230,7 @@ func (c *Conn) relocate(now wire.Time, before *txn.TopologyReply) {
 // resize sets the size of datagrams. They are large only while all nodes run on this machine.
 func (c *Conn) resize(bytes int) {
 	if bytes != c.follower.datagramBytes {
-		_ = c.out.Flush(c.socket) // what is lost is repeated
+		_ = c.out.Flush(c.socket) // what is lost is retransmitted
 		c.follower.datagramBytes, c.out = bytes, transport.NewOutbox(bytes)
 		c.out.SetCipher(c.cipher)
 		c.coord.SetDatagramBytes(bytes)

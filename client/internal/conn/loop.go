@@ -16,7 +16,7 @@ import (
 // receiving to the callers.
 const parkAfter = 4
 
-// run makes turns until the client is closed.
+// run makes iterations until the client is closed.
 func (c *Conn) run() {
 	defer close(c.stopped)
 	defer c.socket.Close()
@@ -40,7 +40,8 @@ func (c *Conn) run() {
 	c.cancelAll()
 }
 
-// wake starts a turn in the goroutine that receives. If the loop is parked, it receives again.
+// wake starts an iteration in the goroutine that receives. If the loop is parked, it receives
+// again.
 func (c *Conn) wake() {
 	c.socket.Wake()
 	if c.parked.Load() {
@@ -48,14 +49,14 @@ func (c *Conn) wake() {
 	}
 }
 
-// nextIteration says when the next turn is due, if nothing arrives.
+// nextIteration says when the next iteration is due, if nothing arrives.
 type nextIteration struct {
 	sleep time.Duration
 	early bool // it is due before the parked loop looks
 	over  bool // there is none
 }
 
-// iterate makes one turn. Each of its parts runs only if an event or a deadline asks for it.
+// iterate makes one iteration. Each of its parts runs only if an event or a deadline asks for it.
 func (c *Conn) iterate(in []transport.Datagram) nextIteration {
 	c.turning.Lock()
 	defer c.turning.Unlock()
@@ -77,7 +78,7 @@ func (c *Conn) iterate(in []transport.Datagram) nextIteration {
 		c.takeQueue(now)
 	}
 	c.remindOfReaders(now)
-	// A deadline that this turn has set is met by the next one, which then follows at once.
+	// A deadline that this iteration has set is met by the next one, which then follows at once.
 	if len(in) == 0 || now >= c.dueAt || c.coord.HasCalls() {
 		c.coord.Tick(now)
 	}
@@ -176,8 +177,8 @@ func (c *Conn) flush(now wire.Time) {
 	completed := c.carryOut(now)
 	if c.admission.waiting > 0 {
 		now = c.Now()
-		// Further ones start in the next turn. At a shard that is down they can end as fast as they
-		// start, and new calls and answers must not wait for all of them.
+		// Further ones start in the next iteration. At a shard that is down they can end as fast as
+		// they start, and new calls and answers must not wait for all of them.
 		if c.admission.startWaiting(now, c.start) {
 			c.iterationDue = true
 		}
@@ -207,7 +208,7 @@ func (c *Conn) carryOut(now wire.Time) int {
 	return c.wakeCallers()
 }
 
-// unlocked runs a part of a turn without mu.
+// unlocked runs a part of an iteration without mu.
 func (c *Conn) unlocked(part func()) {
 	c.mu.Unlock()
 	defer c.mu.Lock()
@@ -225,7 +226,7 @@ func (c *Conn) sendRequests(requests []coordinator.Outgoing) {
 			Header: wire.Header{Kind: m.Kind, Cluster: c.cluster, Shard: m.To.Shard, View: m.View, Chosen: m.Proof, Sender: wire.ClientSender, Incarnation: mark},
 			Body:   m.Body,
 		}
-		// The coordinator repeats what is lost here, as it does for what the network loses.
+		// The coordinator retransmits what is lost here, as it does for what the network loses.
 		_ = c.out.Put(c.addrs[m.To.Shard][m.To.Replica], &f, c.keys.Client)
 	}
 	_ = c.out.Flush(c.socket)
@@ -249,7 +250,7 @@ func (c *Conn) cancelAll() {
 	c.wakeCallers()
 }
 
-// endWith ends the loop. This turn may be made by the goroutine of a call.
+// endWith ends the loop. This iteration may be made by the goroutine of a call.
 func (c *Conn) endWith(cause error) {
 	c.end.CompareAndSwap(nil, &cause)
 	c.wake()

@@ -13,7 +13,7 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// basePort is a place where the client asks for the directory. The loop's mu protects it.
+// basePort is a place where the client asks for the metadata. The loop's mu protects it.
 type basePort struct {
 	host  string
 	port  uint16

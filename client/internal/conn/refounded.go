@@ -112,7 +112,7 @@ func (p *probe) endRound(f *follower) bool {
 	return p.alone >= aloneRounds
 }
 
-// tickProbe begins a round if there is a reason. A Ping only repeats the questions of a young
+// tickProbe begins a round if there is a reason. A Ping only retransmits the questions of a young
 // round, whose answers may be on their way.
 func (c *Conn) tickProbe(now wire.Time) {
 	p := &c.probe

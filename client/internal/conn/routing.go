@@ -13,7 +13,7 @@ type Routing struct {
 	clocks           []*ShardClock // of each shard
 }
 
-// setLayout takes over the layout of the known directory.
+// setLayout takes over the layout of the known metadata.
 func (c *Conn) setLayout(now wire.Time) {
 	var p Routing
 	if old := c.routing.Load(); old != nil {
@@ -46,10 +46,10 @@ func (p *Routing) Layout() *slots.Layout { return p.layout }
 // ClockOf returns the clock of the shard that has a key.
 func (p *Routing) ClockOf(key string) *ShardClock { return p.clocks[p.ShardOf(key)] }
 
-// Routing returns the present placement.
+// Routing returns the present routing.
 func (c *Conn) Routing() *Routing { return c.routing.Load() }
 
-// Layout returns the layout of the present placement.
+// Layout returns the layout of the present routing.
 func (c *Conn) Layout() *slots.Layout { return c.routing.Load().layout }
 
 // Topology returns the present nodes and members. The caller must not change them.

@@ -34,7 +34,7 @@ func (s *shutdown) finished(c *Conn) bool {
 	if c.incomplete() > 0 || c.queue.len() > 0 || c.coord.Unfinished() > 0 {
 		return false
 	}
-	s.endSessions(c) // in each turn, because one may have been opened for a cancelled call
+	s.endSessions(c) // in each iteration, because one may have been opened for a cancelled call
 	if limit := c.env.Now().Add(min(times.EndWait, s.wait)); limit.Before(s.deadline) {
 		s.deadline = limit
 	}

@@ -13,7 +13,8 @@ import (
 
 // This file takes a call from the queue to the coordinator, and back to its caller.
 
-// takeQueue begins the queued calls. It ignores what is queued meanwhile, so that the turn ends.
+// takeQueue begins the queued calls. It ignores what is queued meanwhile, so that the iteration
+// ends.
 func (c *Conn) takeQueue(now wire.Time) {
 	calls := c.queue.take()
 	c.batcher.taken(calls.len)

@@ -30,7 +30,7 @@ func (c *Conn) Stats() Stats {
 
 // count counts a finished operation.
 func (s *Stats) count(kind Kind, result coordinator.Result) {
-	if result == coordinator.ResultMoved || kind == verdict { // it is repeated, or part of a read
+	if result == coordinator.ResultMoved || kind == verdict { // it is retransmitted, or part of a read
 		return
 	}
 	s.Operations++
