@@ -18,7 +18,7 @@ import (
 	"github.com/anodekv/anode/redis/internal/resp"
 )
 
-// Another server writes between the read and the commit of a command. It runs again, with one
+// Another server writes between the read and the commit of a command. It is retried, with one
 // reply.
 func TestCommandIsOneTransaction(t *testing.T) {
 	s := start(t, Config{})

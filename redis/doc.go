@@ -46,7 +46,7 @@ package redis
 // (internal/command/preload.go). A script that calls KEYS or SCAN reads the listed keys together.
 //
 // Statistics. A connection records its commands after their transaction, from their replies
-// (measure.go). So retries count once, and MONITOR shows only the run of a script that has
+// (measure.go). So retries count once, and MONITOR shows only the attempt of a script that has
 // committed. The counters are atomic and exist in eight copies, among which the connections are
 // spread. A pipeline costs two readings of the clock, and no lock or allocation.
 //

@@ -29,11 +29,11 @@ type evaluation struct {
 	script  *script.Script
 	refusal string // the reply if script is nil
 	keys    int
-	// Each run begins in db. SELECT changes selected for the rest of the run.
+	// Each attempt begins in db. SELECT changes selected for the rest of the attempt.
 	db, selected encoding.DB
 	readOnly     bool
-	firstWrite   string // the name of that command in the last run, or ""
-	// stopped is set when the script has exceeded a limit. It does not run again when its batch is
+	firstWrite   string // the name of that command in the last attempt, or ""
+	// stopped is set when the script has exceeded a limit. It is not retried when its batch is
 	// halved, so the other commands of the batch still have time.
 	stopped error
 	trace   scriptTrace

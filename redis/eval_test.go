@@ -85,8 +85,8 @@ func TestScriptCommands(t *testing.T) {
 	)
 }
 
-// Two servers run a script on keys of two shards, which it does not declare. It runs again after a
-// conflict, and only the last run has an effect.
+// Two servers run a script on keys of two shards, which it does not declare. It is retried after a
+// conflict, and only the last attempt has an effect.
 func TestScriptsAreTransactions(t *testing.T) {
 	s := start(t, Config{})
 	a, b := s.keyAt(0), s.keyAt(1)

@@ -36,7 +36,7 @@ func (r *request) drains() bool {
 	})
 }
 
-// repeatDraining is [server.repeat]. If a shard is full and the requests drain it, they run again
+// repeatDraining is [server.repeat]. If a shard is full and the requests drain it, they are retried
 // and ask for its reserve.
 func (s *server) repeatDraining(ctx context.Context, requests []*request, writes bool, attempt func(context.Context, *client.Txn) error, mayQueue bool) error {
 	var asked []uint32

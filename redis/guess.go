@@ -17,7 +17,7 @@ const hintShare = 32
 const guessShare = 50
 
 // update runs requests that write. Their scripts may guess what they read. After a wrong guess the
-// requests run again without guesses.
+// requests are retried without guesses.
 func (s *server) update(ctx context.Context, requests []*request, attempt func(context.Context, *client.Txn) error) error {
 	scripts := runnableScripts(requests)
 	if len(scripts) == 0 {

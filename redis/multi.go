@@ -215,8 +215,8 @@ func (c *conn) unwatch() {
 // commitIfUnchanged runs fn as a transaction that also validates the watched keys. It returns
 // errWatched if they have changed.
 //
-// After another conflict it needs the turns of Update. Each run then reads the watched keys, and
-// checks that they had not changed until then. Its commit checks the rest of the time.
+// After another conflict it needs the turns of Update. Each attempt then reads the watched keys,
+// and checks that they had not changed until then. Its commit checks the rest of the time.
 func (s *server) commitIfUnchanged(ctx context.Context, m *multi, fn func(context.Context, *client.Txn) error) error {
 	tx := m.watched.Fork()
 	defer tx.Rollback()

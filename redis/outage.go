@@ -15,7 +15,7 @@ import (
 
 // A shard that is down should fail only the commands that need it. A batch whose commit has gone to
 // that shard cannot be divided any more, so a batch over several shards begins only if all of them
-// have answered lately. If its reads fail nevertheless, the other commands run again.
+// have answered lately. If its reads fail nevertheless, the other commands are retried.
 
 // moving counts as the shard of the keys that have left one shard and not reached the next. That
 // lasts if the target is down, and the keys that stay must not wait for them.
@@ -129,7 +129,7 @@ func (s *server) submitAround(down map[uint32]error, requests []request) {
 }
 
 // failOrRepeat answers requests after their transaction has ended with err. If one shard has failed
-// it without an effect, those that do not need the shard run again.
+// it without an effect, those that do not need the shard are retried.
 func (s *server) failOrRepeat(requests []*request, err error) {
 	shard, ok := failedShard(err)
 	if !ok {

@@ -102,7 +102,7 @@ func errorFor(u *acl.User, err error) error {
 	if !u.May(acl.Read, e.Key) {
 		hidden.Key = ""
 	}
-	if errors.Is(e.Cause, client.ErrConflict) { // its text has the key of an earlier run
+	if errors.Is(e.Cause, client.ErrConflict) { // its text has the key of an earlier attempt
 		hidden.Cause = client.ErrConflict
 	}
 	return &hidden

@@ -64,7 +64,7 @@ func TestASteadyWriterStarvesNoCommand(t *testing.T) {
 	}
 }
 
-// The watched key changes only after another conflict has made the EXEC run again.
+// The watched key changes only after another conflict has made the EXEC retry.
 func TestARepeatedExecKeepsItsCondition(t *testing.T) {
 	s := start(t, Config{})
 	c, other := s.dial(), startAt(t, s.cluster, Config{}).dial()
@@ -79,7 +79,7 @@ func TestARepeatedExecKeepsItsCondition(t *testing.T) {
 	}
 }
 
-// The next run reads elements that the last one has not seen. Its moment must cover them.
+// The next attempt reads elements that the last one has not seen. Its timestamp must cover them.
 func TestAHeldMomentCoversTheWholeCollection(t *testing.T) {
 	s := start(t, Config{})
 	c, other := s.dial(), startAt(t, s.cluster, Config{}).dial()

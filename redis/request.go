@@ -243,8 +243,8 @@ func (s *server) repeat(ctx context.Context, requests []*request, writes bool, a
 
 var errQueue = errors.New("the read should wait for the writers of this server")
 
-// viewOrQueue repeats a read only at a held moment, which the SDK gives to a large one. For a small
-// one it is cheaper to join the batches of its keys.
+// viewOrQueue retries a read only with a locked snapshot, which the SDK gives to a large one. For a
+// small one it is cheaper to join the batches of its keys.
 func (s *server) viewOrQueue(ctx context.Context, attempt func(context.Context, *client.Txn) error) error {
 	runs := 0
 	return s.db.View(ctx, func(ctx context.Context, tx *client.Txn) error {

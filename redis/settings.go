@@ -20,7 +20,7 @@ type sharedSetting struct {
 	initial string
 	// parse returns a value in the form that CONFIG GET shows, or what is wrong with it.
 	parse func(value string) (canonical, problem string)
-	// apply, if not nil, runs at every server after each change. It runs again if it fails.
+	// apply, if not nil, runs at every server after each change. It is retried if it fails.
 	apply func(s *server, value string) error
 }
 

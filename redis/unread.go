@@ -72,7 +72,7 @@ func stepKeysOf(requests []*request) stepKeys {
 type unread struct {
 	keys  stepKeys
 	steps command.Unread
-	tx    *client.Txn // of the last run
+	tx    *client.Txn // of the last attempt
 }
 
 // unreadOf chooses the keys that a transaction leaves unread.
@@ -89,7 +89,7 @@ func (c *contendedKeys) unreadOf(requests []*request) stepKeys {
 	return nil
 }
 
-// begin begins a run. Any but the first follows a conflict.
+// begin begins an attempt. Any but the first follows a conflict.
 func (u *unread) begin(tx *client.Txn, contended *contendedKeys, requests []*request) {
 	if u.tx != nil {
 		contended.add(stepKeysOf(requests))

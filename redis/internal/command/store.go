@@ -44,8 +44,8 @@ type Wait struct {
 }
 
 // Run runs a command inside a transaction and appends one reply. The reply counts only if the
-// transaction commits, even if it is an error. After a conflict, take it back and run the command
-// again. The arguments must not change until the transaction ends.
+// transaction commits, even if it is an error. After a conflict, take it back and retry the
+// command. The arguments must not change until the transaction ends.
 //
 // A command that replies with an error has written nothing, and the transaction can go on. Errors
 // of the SDK and a [LimitError] are returned instead, without a reply. The transaction must not

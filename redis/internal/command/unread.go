@@ -54,8 +54,8 @@ func (c *Command) StepOf(u *acl.User, args [][]byte) (s Step, ok bool) {
 	return s, u.May(acl.Read, string(args[1])) && u.May(acl.Write, string(args[1]))
 }
 
-// Unread has the steps of one run of a transaction at keys that it does not read. So it waits for
-// no other server that writes them. Their replies follow from the sums of the commit.
+// Unread has the steps of one attempt of a transaction at keys that it does not read. So it waits
+// for no other server that writes them. Their replies follow from the sums of the commit.
 type Unread struct {
 	totals  map[string]*Step
 	replies []laterReply
@@ -87,7 +87,7 @@ func (u *Unread) Add(key string, s Step, w *resp.Writer) {
 }
 
 // Write adds the steps to the transaction, after all other commands. If that or the commit fails,
-// the commands must run again with reads, which find the right error for each.
+// the commands must be retried with reads, which find the right error for each.
 func (u *Unread) Write(ctx context.Context, tx *client.Txn) error {
 	for key, total := range u.totals {
 		if private.Txn(tx).Known(key) {
