@@ -63,7 +63,7 @@ func TestSlowScale(t *testing.T) {
 	}
 }
 
-// groups lists the control groups of a lab's nodes, in version 2 or 1.
+// groups lists the cgroups of a lab's nodes, in version 2 or 1.
 func groups(name string) []string {
 	v2, _ := filepath.Glob("/sys/fs/cgroup/anode-lab-" + name + "-n*")
 	v1, _ := filepath.Glob("/sys/fs/cgroup/*/anode-lab-" + name + "-n*")

@@ -191,7 +191,8 @@ func (r *backupRun) servers() []string {
 func (r *backupRun) connect(ctx context.Context) error {
 	servers := r.servers()
 	outdated := !slices.Equal(servers, r.asked)
-	// The keys may have been changed. A file that is being written has to wait for the next moment.
+	// The keys may have been changed. A file that is being written has to wait for the next
+	// timestamp.
 	if now, err := r.loadClient(); err == nil && (!bytes.Equal(now.Key, r.reach.Key) || !bytes.Equal(now.AlsoKey, r.reach.AlsoKey)) {
 		r.reach, outdated = now, true
 	}
@@ -256,7 +257,7 @@ func (r *backupRun) catchUp(ctx context.Context) error {
 		return fmt.Errorf(unanswered, err)
 	}
 	for waited := time.Duration(0); wait.Sleep(ctx, backup.SettleTime+writeTime); waited += backup.SettleTime {
-		// A journal shows only by later entries that the first moment is chosen, and that the
+		// A journal shows only by later entries that the first timestamp is chosen, and that the
 		// transactions under way have ended.
 		if _, err := r.timestamp(ctx); err != nil {
 			return fmt.Errorf(unanswered, err)
@@ -305,7 +306,7 @@ func (r *backupRun) dropOld(ctx context.Context) error {
 	defer cancel()
 	var shards time.Time
 	if r.connect(ctx) == nil {
-		if now, err := r.db.Now(ctx); err == nil { // the next moment reports a cluster that does not answer
+		if now, err := r.db.Now(ctx); err == nil { // the next timestamp reports a cluster that does not answer
 			shards = now
 		}
 	}

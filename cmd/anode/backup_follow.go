@@ -36,7 +36,7 @@ type follower struct {
 	full    atomic.Bool
 	failing atomic.Int32
 
-	// first is the first moment. The result is printed when the backup has reached it.
+	// first is the first timestamp. The result is printed when the backup has reached it.
 	first    time.Time
 	printed  bool
 	gaps     []backup.Period // that are printed
@@ -101,14 +101,14 @@ func (f *follower) saveLogs(context.Context) error {
 	return err
 }
 
-// round writes a moment, removes what is old, and reports what can be restored.
+// round writes a timestamp, removes what is old, and reports what can be restored.
 func (f *follower) round(ctx context.Context) error {
 	now, unanswered := f.timestamp(ctx)
 	if unanswered != nil {
 		unanswered = fmt.Errorf("the backup may lack the last writes, because the cluster does not answer: %w", unanswered)
 	}
 	f.first = cmp.Or(f.first, now)
-	if !wait.Sleep(ctx, 2*followEvery) { // until the moment is saved
+	if !wait.Sleep(ctx, 2*followEvery) { // until the timestamp is saved
 		return nil
 	}
 	if f.full.Swap(false) || time.Now().After(f.nextDrop) {

@@ -216,7 +216,7 @@ func confirm(ctx context.Context) error {
 	return errNo{errors.New("nothing was changed")}
 }
 
-// publish gives the nodes a directory with a plan that replaces its own.
+// publish gives the nodes metadata with a plan that replaces its own.
 func (c *change) publish(ctx context.Context, read *metadata.Metadata, plan metadata.Plan) (*metadata.Metadata, error) {
 	s, err := c.cluster.remote.ReplacePlan(ctx, c.cluster.timeout, read, plan)
 	switch {

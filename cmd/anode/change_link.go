@@ -18,12 +18,12 @@ import (
 	"github.com/anodekv/anode/txn/metadata"
 )
 
-// clusterLink reads the directory and the status of a cluster, and publishes facts.
+// clusterLink reads the metadata and the status of a cluster, and publishes entries.
 type clusterLink struct {
 	monitor *client.Monitor
 	remote  remote.Cluster
 	timeout time.Duration
-	// known has all facts that were read or published. A later answer may come from a node that
+	// known has all entries that were read or published. A later answer may come from a node that
 	// lags.
 	known *metadata.Metadata
 }
@@ -66,7 +66,7 @@ func (l *clusterLink) look(ctx context.Context) (membership.State, error) {
 	return membership.State{Metadata: d, Cluster: overview.New(&reports)}, nil
 }
 
-// read asks the nodes, and returns all facts that are known then.
+// read asks the nodes, and returns all entries that are known then.
 func (l *clusterLink) read(ctx context.Context) (*metadata.Metadata, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
@@ -77,7 +77,7 @@ func (l *clusterLink) read(ctx context.Context) (*metadata.Metadata, error) {
 	return l.learn(&s), nil
 }
 
-// learn adds the answers of the nodes to the known facts, and returns these.
+// learn adds the answers of the nodes to the known entries, and returns these.
 func (l *clusterLink) learn(s *remote.State) *metadata.Metadata {
 	if l.known != nil {
 		s.Metadata.Merge(l.known)

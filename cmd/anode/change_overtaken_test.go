@@ -18,7 +18,7 @@ import (
 )
 
 // The nodes have accepted the plan of a command that does not wait for it. Then they get the plan
-// of another command. If that one has read the same directory, only one of the two can count.
+// of another command. If that one has read the same metadata, only one of the two can count.
 func TestCommandThatLosesToAnotherSaysSo(t *testing.T) {
 	undrain := change{request: membership.Request{Action: membership.Undrain, Nodes: []string{"node1"}}}
 	noWait := change{request: membership.Request{Action: membership.Cancel}, unwatch: true}

@@ -65,7 +65,7 @@ func run(t *testing.T, args ...string) (stdout, stderr string, exit int) {
 // searchFailed is the error of a command that has not found the cluster, and so has had no effect.
 var searchFailed = regexp.MustCompile(`anode: cannot connect to \S+ within 3s`)
 
-// untilSearched repeats a command if it has not found the cluster, and the machine has stalled
+// untilSearched retries a command if it has not found the cluster, and the machine has stalled
 // meanwhile. The search has three seconds whatever the timeout is.
 func untilSearched(command func() (output string)) {
 	for range 5 {

@@ -35,7 +35,7 @@ type fleet struct {
 
 func (f *fleet) address(machine int) string { return fmt.Sprintf("%s:%d", f.host, 7000+100*machine) }
 
-// start starts a node with an empty data directory. The first one founds the cluster.
+// start starts a node with an empty data directory. The first one bootstraps the cluster.
 func (f *fleet) start(name, zone string, machine int) {
 	f.t.Helper()
 	f.starts++

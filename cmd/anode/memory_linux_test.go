@@ -20,8 +20,8 @@ import (
 const testLimit = 200 << 20
 
 // A client writes as much as it can. It gets the error that the node is full, and the system does
-// not end the node for its memory. The node takes its limit from its file, or from the control
-// group that a container or a systemd unit gives it.
+// not end the node for its memory. The node takes its limit from its file, or from the cgroup that
+// a container or a systemd unit gives it.
 func TestAClientCannotFillANodeToDeath(t *testing.T) {
 	t.Run("memory-limit", func(t *testing.T) { fillNode(t, "memory-limit: 200MiB\n", binary) })
 	t.Run("control group", func(t *testing.T) {
@@ -67,8 +67,8 @@ func fillNode(t *testing.T, more string, command ...string) {
 	}
 }
 
-// limitedGroup makes a control group with a limit of its memory. It skips the test if the process
-// may not make one, or if the system does not limit memory there.
+// limitedGroup makes a cgroup with a limit of its memory. It skips the test if the process may not
+// make one, or if the system does not limit memory there.
 func limitedGroup(t *testing.T, limit int) string {
 	limits := map[string]string{"/sys/fs/cgroup/memory": "memory.limit_in_bytes", "/sys/fs/cgroup": "memory.max"}
 	for parent, name := range limits {

@@ -28,7 +28,7 @@ var (
 	memoryShards = flag.Int("memory.shards", 1, "the number of shards")
 )
 
-// fullCluster is three nodes, each in a control group. Its data is in batches of keys.
+// fullCluster is three nodes, each in a cgroup. Its data is in batches of keys.
 type fullCluster struct {
 	*processes
 	groups [3]string
@@ -254,7 +254,7 @@ func (c *fullCluster) copyToNode() {
 	}
 }
 
-// changeLimits raises the limits of the groups, and lowers them again.
+// changeLimits raises the limits of the cgroups, and lowers them again.
 func (c *fullCluster) changeLimits() {
 	set := func(mib int) {
 		for i, group := range c.groups {

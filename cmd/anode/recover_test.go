@@ -257,7 +257,7 @@ func (p *processes) leaveInDoubt(db *client.Client) *client.Error {
 	return doubt
 }
 
-// withRisingTimeout returns the error of an operation. The operation is repeated with more time
+// withRisingTimeout returns the error of an operation. The operation is retried with more time
 // until the error is the expected one.
 func withRisingTimeout(do func(limit time.Duration) error, expected func(error) bool) (err error) {
 	for limit := shortTimeout; limit < patience; limit *= 2 {

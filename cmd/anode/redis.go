@@ -98,8 +98,8 @@ func adaptToRedis(ofNode bool) {
 	}
 }
 
-// redisMemory returns the memory limit of a Redis server, given that of its control group or
-// machine, which is 0 if it is not known.
+// redisMemory returns the memory limit of a Redis server, given that of its cgroup or machine,
+// which is 0 if it is not known.
 func redisMemory(available int64, ofNode bool) int64 {
 	const enough = 2560 << 20
 	switch {

@@ -228,7 +228,7 @@ func explainStart(err error) error {
 }
 
 // sameSignal is how long after the first signal others are taken for the same one. timeout(1) and
-// some supervisors signal a process and then its shard, which would skip the orderly stop.
+// some supervisors signal a process and then its process group, which would skip the orderly stop.
 const sameSignal = 100 * time.Millisecond
 
 // endAtNextSignal ends the process at the next signal, unless the channel is closed before.

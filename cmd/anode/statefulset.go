@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// hookPatience is for how long a job of the chart repeats a step that fails. Pods may be
+	// hookPatience is for how long a job of the chart retries a step that fails. Pods may be
 	// restarting meanwhile.
 	hookPatience = 30 * time.Second
 

@@ -61,7 +61,7 @@ func (l *userLink) needsAll() error {
 	return fmt.Errorf("nothing was changed, because the command needs all shards: %w", l.unread)
 }
 
-// refusesUsers reports whether an error would not go away if the command were repeated.
+// refusesUsers reports whether an error would not go away if the command were retried.
 func refusesUsers(err error) bool {
 	return errors.Is(err, client.ErrDenied) || errors.Is(err, client.ErrUnsupported) || errors.Is(err, users.ErrOff)
 }

@@ -47,7 +47,7 @@ func (c *Client) Lost(ctx context.Context) (lost []LostShard, err error) {
 
 // AcceptLoss lets lost shards go on from the copies that are left. It returns an error for each
 // shard that cannot go on yet, and marks the others as accepted. If a loss has become blocked since
-// it was listed, the same decision is repeated up to the limit of p. No shard waits for another.
+// it was listed, the same decision is retried up to the limit of p. No shard waits for another.
 func (c *Client) AcceptLoss(ctx context.Context, lost []LostShard, p Patience) (err error) {
 	deadline := time.Now().Add(p.Limit)
 	tries := make([]try, len(lost))
@@ -96,7 +96,7 @@ var (
 	errNoLoss    = errors.New("it is no longer known to have lost data; see 'anode status'")
 )
 
-// repeat looks at the losses once, and repeats the decisions whose losses can be accepted again.
+// repeat looks at the losses once, and retries the decisions whose losses can be accepted again.
 func (c *Client) repeat(ctx context.Context, tries []try, p Patience) error {
 	found, err := c.look(ctx, p)
 	if err != nil {

@@ -245,7 +245,7 @@ func TestOldPartsGoWhileTheClockIsAhead(t *testing.T) {
 	}
 }
 
-// The nodes are down, so no moment takes the clock of the second shard to that of the first.
+// The nodes are down, so no timestamp takes the clock of the second shard to that of the first.
 func TestABackupSaysThatItLacksWritesOfAShardAhead(t *testing.T) {
 	w := newStepping(t, true)
 	w.set(hour, 0)

@@ -116,7 +116,7 @@ func (all journalEnds) compare(a *Archive) (warnings []error) {
 }
 
 // shortOf says why no run gets to the end of the journal. It returns nil if one does, or if only
-// the last moment waits for a checkpoint.
+// the last timestamp waits for a checkpoint.
 func (r *replica) shortOf(x *journalEnd) error {
 	switch {
 	case r.last().Damage != "":

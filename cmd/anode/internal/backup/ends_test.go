@@ -141,7 +141,7 @@ func isDamagedBesideAGap(t *testing.T) (why string) {
 	return why
 }
 
-// The cluster does not answer the last backups, so they end without a moment.
+// The cluster does not answer the last backups, so they end without a timestamp.
 func failsAndIsDamaged(t *testing.T) string {
 	w := newStepping(t, true)
 	w.lateCheckpoint(1)

@@ -55,7 +55,7 @@ func (all losses) follow(state wire.Generation) bool {
 }
 
 // limit returns the last usable time of an archive that ends at a time. If that is between a power
-// cut and the rollback of a shard, the others may have had to roll back, too. No rollback reaches
+// loss and the rollback of a shard, the others may have had to roll back, too. No rollback reaches
 // further back than the first entry that any shard has lost.
 func (a *Archive) limit(end txn.Timestamp) txn.Timestamp {
 	last := end

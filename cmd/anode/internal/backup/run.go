@@ -25,7 +25,8 @@ type run struct {
 	// Inherited means that Votes began with those of the first checkpoint. It is not set if that
 	// could not be loaded, or in the index of an earlier version.
 	Inherited bool `json:"Inherited"`
-	// End, Wall and Undated are those of [span]. Moment is the time of day of the last moment.
+	// End, Wall and Undated are those of [span]. Timestamp is the time of day of the last timestamp
+	// in the log.
 	End       txn.Timestamp `json:"End"`
 	Wall      txn.Timestamp `json:"Wall"`
 	Undated   txn.Timestamp `json:"Undated"`

@@ -16,7 +16,7 @@ import (
 )
 
 // Shards come to a node and leave it. A backup has those of which the node is a member by its own
-// directory. The journal of a new member begins with a checkpoint from before the change, and that
+// metadata. The journal of a new member begins with a checkpoint from before the change, and that
 // of a former one ends after it. So there is no gap if both are followed.
 
 // layout is what a node has stored about its cluster. An earlier version stores no topology, and

@@ -186,8 +186,8 @@ func (a *Archive) Behind(end time.Time) (ids []topology.ID) {
 	return ids
 }
 
-// confirmed reports whether the logs of all shards end with a moment, as they do if the cluster has
-// served during the backup.
+// confirmed reports whether the logs of all shards end with a timestamp, as they do if the cluster
+// has served during the backup.
 func (a *Archive) confirmed() bool {
 	for id, replicas := range a.replicas {
 		if len(replicas) == 0 || a.info.vacant(topology.ID(id)) {

@@ -14,7 +14,7 @@ const SettleTime = time.Second
 
 // votes has the Prepares of a log whose outcomes have not followed. No time after a yes can be
 // restored without its outcome. But only the state tells a yes from a no, which has no outcome in
-// the log. So a vote counts as yes until its client is done with it, or until two moments show
+// the log. So a vote counts as yes until its client is done with it, or until two timestamps show
 // that all shards have served for [SettleTime].
 type votes map[txn.ClientID][]vote
 
@@ -23,7 +23,7 @@ type vote struct {
 	Time txn.Timestamp `json:"Time"`
 	// Timestamp: the transaction is empty, as that of a snapshot read.
 	Timestamp bool `json:"Moment"`
-	// Served is the time of day of the first moment after the vote, or 0.
+	// Served is the time of day of the first timestamp after the vote, or 0.
 	Served txn.Timestamp `json:"Served"`
 }
 
@@ -41,7 +41,7 @@ func (all votes) pass(client txn.ClientID, lowWater uint64) {
 	all.remove(client, func(v vote) bool { return v.Seq < lowWater })
 }
 
-// decide ends the vote of a transaction, and reports whether that is a moment.
+// decide ends the vote of a transaction, and reports whether that is a timestamp.
 func (all votes) decide(id txn.ID) bool {
 	moment := slices.ContainsFunc(all[id.Client], func(v vote) bool { return v.Seq == id.Seq && v.Timestamp })
 	all.remove(id.Client, func(v vote) bool { return v.Seq == id.Seq })

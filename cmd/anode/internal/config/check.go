@@ -19,7 +19,7 @@ import (
 
 // Limits of the settings.
 const (
-	// MaxShards: the directory of the cluster must fit one frame.
+	// MaxShards: the metadata of the cluster must fit one frame.
 	MaxShards = 4096
 	// minHeartbeat is how often replicas read the clock.
 	minHeartbeat = 2 * time.Millisecond

@@ -38,11 +38,11 @@ type File struct {
 	KeyFile filePath `key:"key-file"`
 	// Encryption is off, on or required. See [File.defaultEncryption].
 	Encryption wire.Encryption `key:"encryption"`
-	// Shards is the number of shards. 0 stands for the length of Shards, or 1.
+	// Shards is the number of shards. 0 stands for the length of Placement, or 1.
 	Shards   int    `key:"shards"`
 	Replicas int    `key:"replicas"`
 	Nodes    []Node `key:"nodes"`
-	// Shards are the names of the members of each shard, the first leader first. By default, the
+	// Placement has the names of the members of each shard, the first leader first. By default, the
 	// shards are spread over the nodes.
 	Placement [][]string    `key:"placement"`
 	Heartbeat time.Duration `key:"heartbeat"`
@@ -233,8 +233,8 @@ func (f *File) server(found *findings) (server.Config, error) {
 	return c, m.err()
 }
 
-// topology returns the nodes and shards of the cluster.
-// It has only the nodes if this node founds no cluster with them.
+// topology returns the nodes and shards of the cluster. It has only the nodes if this node
+// bootstraps no cluster with them.
 func (f *File) topology(m *mistakes, found *findings) topology.Topology {
 	if f.joins() {
 		return f.withoutLayout()

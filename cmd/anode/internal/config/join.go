@@ -23,7 +23,7 @@ const (
 	plainShards  = 4
 )
 
-// readStored returns the directory file of a node that has taken its name. If the file cannot be
+// readStored returns the metadata file of a node that has taken its name. If the file cannot be
 // read, the node says so when it starts.
 func readStored(dataDir string) (metadata.File, bool) {
 	if dataDir == "" {

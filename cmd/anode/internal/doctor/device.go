@@ -37,7 +37,7 @@ func (n *Node) findings(d Device) []Finding {
 }
 
 // keys checks whether there are keys. The programs run before the kernel verifies the UDP checksum.
-// Only the authentication code protects them from damaged packets.
+// Only the MAC protects them from damaged packets.
 func (n *Node) keys(d Device) Finding {
 	switch {
 	case !n.Open:

@@ -64,7 +64,7 @@ type Target struct {
 	Node *Node
 	// Running means that the node runs and uses its ports.
 	Running bool
-	// Service means that this process has the permissions of the service.
+	// Service means that this process has the privileges of the service.
 	Service bool
 	// Prove attaches the programs and waits for a packet.
 	Prove bool

@@ -78,7 +78,7 @@ func (m *Machine) capabilities() Finding {
 }
 
 // service warns if root runs the checks on a machine that has the systemd unit, because the service
-// has fewer permissions than root.
+// has fewer privileges than root.
 func (m *Machine) service(t Target) []Finding {
 	unit := "etc/systemd/system/anode.service"
 	if _, err := fs.Stat(m.Root, unit); err != nil {

@@ -8,7 +8,7 @@ import (
 	"testing/fstest"
 )
 
-// The doctor runs with the permissions and the configuration of the service.
+// The doctor runs with the privileges and the configuration of the service.
 func TestExamineUnitKeepsTheRightsOfTheService(t *testing.T) {
 	text, err := os.ReadFile("../../../../deploy/anode.service")
 	if err != nil {

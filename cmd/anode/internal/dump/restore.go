@@ -30,7 +30,7 @@ const (
 	pendingBytes = 32 << 20
 	// workers is how many transactions run at once.
 	workers = 8
-	// tries is how often a batch is tried. A batch writes only missing keys, so it can be repeated
+	// tries is how often a batch is tried. A batch writes only missing keys, so it can be retried
 	// even if its outcome is unknown.
 	tries = 5
 )

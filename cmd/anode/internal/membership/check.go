@@ -178,7 +178,7 @@ func (s State) checkDurability(p *Proposal) error {
 	return nil
 }
 
-// checkSize refuses a plan with which the directory would outgrow its frame. The nodes could then
+// checkSize refuses a plan with which the metadata would outgrow its frame. The nodes could then
 // neither exchange it nor restart.
 func (s State) checkSize(p *Proposal) error {
 	f := metadata.File{Metadata: s.Metadata.Clone()}

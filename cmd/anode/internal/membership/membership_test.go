@@ -113,7 +113,7 @@ func request(action Action, nodes string) Request {
 
 func replicas(n int) Request { return Request{Action: Rebalance, Replicas: n} }
 
-// manyShards returns a world whose directory fits into a frame with three replicas, but not with
+// manyShards returns a world whose metadata fits into a frame with three replicas, but not with
 // five.
 func manyShards() *world {
 	w := newWorld("abcde", slices.Repeat([]string{"abc"}, 8)...)

@@ -101,7 +101,7 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 		if moves {
 			p.SlotsLeft += d.Awaited(g).Count()
 		}
-		if seen.Move != nil && d.Awaited(wire.ShardID(seen.Move.Target)).Overlaps(d.SlotsOf(g).Slots) { // or the report is older than the facts
+		if seen.Move != nil && d.Awaited(wire.ShardID(seen.Move.Target)).Overlaps(d.SlotsOf(g).Slots) { // or the report is older than the entries
 			sent += seen.Move.Bytes
 		}
 		m.members[g] = m.members[g] || i < len(d.Shards) && !metadata.SameMembers(d.Shard(g).Members, d.Wanted(g)) || seen.Change != nil
@@ -144,7 +144,7 @@ func (m *Meter) Measure(now time.Time, s State) Progress {
 }
 
 // changed reports whether a shard has the wanted members, and no longer needs any other node. The
-// directory says so when a majority has entered. Until the rest has, it survives fewer failures.
+// metadata says so when a majority has entered. Until the rest has, it survives fewer failures.
 func (s State) changed(g wire.ShardID) bool {
 	entry, seen := s.Metadata.Shard(g), s.seen(g)
 	return metadata.SameMembers(entry.Members, s.Metadata.Wanted(g)) && metadata.SameMembers(entry.Members, seen.Members()) &&

@@ -147,7 +147,7 @@ func Propose(s State, q Request) (*Proposal, error) {
 	return p, errors.Join(s.checkDurability(p), s.checkRoom(p), s.checkSize(p))
 }
 
-// applied returns a directory with the plan in the place of its own.
+// applied returns the metadata with the plan in the place of its own.
 func (p *Proposal) applied(d *metadata.Metadata) *metadata.Metadata {
 	next := *d
 	next.Plan = p.Plan
@@ -343,7 +343,7 @@ func (p *Proposal) note(s State, next *metadata.Metadata) {
 	}
 }
 
-// Replaced reports whether the directory has a later plan that no longer does what the proposal was
+// Replaced reports whether the metadata has a later plan that no longer does what the proposal was
 // for. One that drains more nodes still drains these, and still moves these slots.
 func (p *Proposal) Replaced(d *metadata.Metadata) bool {
 	if p.Resharding != nil && len(p.Moves) == 0 || len(p.Nodes) == 0 && !SameSlots(&p.Plan, &d.Plan) {

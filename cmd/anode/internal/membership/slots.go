@@ -34,7 +34,7 @@ type Share struct {
 	Bytes int64 `json:"bytes"`
 }
 
-// resharding describes what the plan of a directory has yet to do, or returns nil for nothing.
+// resharding describes what the plan in the metadata has yet to do, or returns nil for nothing.
 func (s State) resharding(next *metadata.Metadata) *Resharding {
 	if !next.Resharding() {
 		return nil

@@ -94,7 +94,7 @@ func (s State) checkSlotRoom(n *overview.Node, next *metadata.Metadata) error {
 	return nil
 }
 
-// growByPlan adds the facts that shards publish while they carry out the plan, at their largest.
+// growByPlan adds the entries that shards publish while they carry out the plan, at their largest.
 func growByPlan(d *metadata.Metadata) {
 	if !d.Resharding() {
 		return

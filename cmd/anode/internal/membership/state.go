@@ -18,7 +18,7 @@ type State struct {
 // seen returns what the nodes report about a shard.
 func (s State) seen(g wire.ShardID) *overview.Shard { return s.Cluster.Shard(uint32(g)) }
 
-// names returns the nodes of a directory.
+// names returns the nodes in the metadata.
 func names(d *metadata.Metadata) (all []string) {
 	for _, n := range d.Topology().Nodes {
 		all = append(all, n.Name)

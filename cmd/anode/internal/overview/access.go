@@ -67,7 +67,8 @@ func LastSteps(a *admin.AccessStatus) string {
 	return "; to refuse plaintext, " + require
 }
 
-// AccessWords describes clear clients, failed logins and denials, to follow the mode of encryption.
+// AccessWords describes plaintext clients, failed logins and denials, to follow the mode of
+// encryption.
 func AccessWords(a *admin.AccessStatus) (text string) {
 	switch hosts := slices.Compact(slices.Sorted(slices.Values(a.ClearHosts))); {
 	case a.ClearClients > 0:

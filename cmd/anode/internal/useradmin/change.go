@@ -13,7 +13,7 @@ import (
 // own to all shards. At least one of the two then sees the other, and mends the result:
 //
 //   - A command that has issued a credential revokes it, and fails.
-//   - A command about all credentials of the user is repeated for those that it has missed.
+//   - A command about all credentials of the user is retried for those that it has missed.
 
 // Store has the user records of a cluster.
 type Store interface {
@@ -23,7 +23,7 @@ type Store interface {
 	Write(...perm.Record) error
 }
 
-// maxRounds limits how often a command is repeated because others change the same user.
+// maxRounds limits how often a command is retried because others change the same user.
 const maxRounds = 5
 
 // ErrOvertaken says that a command has failed because of another one.
