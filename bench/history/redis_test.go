@@ -104,7 +104,7 @@ func restartNodes(t *testing.T, c *local.Cluster, nodes int) {
 	}
 }
 
-// serveRedis starts a Redis server, and returns a client that never repeats a command.
+// serveRedis starts a Redis server, and returns a client that never retries a command.
 func serveRedis(t *testing.T, c *local.Cluster, timeout time.Duration) *goredis.Client {
 	db, err := client.Open(t.Context(), client.Config{Servers: c.Servers(), Key: c.ClientKey(), ReservedKeys: true})
 	if err != nil {

@@ -18,6 +18,6 @@
 // The cluster has two shards. The guest follows in one and leads the other. No test waits for an
 // election, so the election timeout is long, and a slow guest changes no leader.
 //
-// Each guest also has two NUMA nodes and control groups of version 2. A node of its own must find
-// out how much memory it can get there.
+// Each guest also has two NUMA nodes and cgroups of version 2. A node of its own must find out how
+// much memory it can get there.
 package kernels

@@ -19,7 +19,7 @@ const (
 	nativeXDP  = "native XDP"
 	intelCard  = "eth5"
 	vlanDevice = trunkCard + ".100"
-	// attempt limits an operation that a test repeats if it fails.
+	// attempt limits an operation that a test retries if it fails.
 	attempt = 15 * time.Second
 )
 

@@ -22,7 +22,7 @@ const (
 )
 
 // A node without memory-limit follows what its process can get. It refuses writes in time, although
-// a file in shared memory takes most of its control group.
+// a file in shared memory takes most of its cgroup.
 func (s scene) memory(t *testing.T) {
 	s.sh(t, "rm -rf /tmp/node /dev/shm/*", "mkdir /tmp/node", "echo '"+loneConfig+"' >/tmp/node/anode.yaml",
 		"mount -t cgroup2 none /sys/fs/cgroup", "echo +memory +cpuset >/sys/fs/cgroup/cgroup.subtree_control", "mkdir "+group)

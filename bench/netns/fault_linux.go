@@ -33,7 +33,7 @@ const NoFrame = wire.Kind(0)
 type Fault struct {
 	Drop float64
 	// Corrupt flips one bit of the datagram. Links with checksum offload compute the checksum
-	// afterwards, so only the authentication code of the frame can detect it.
+	// afterwards, so only the MAC of the frame can detect it.
 	Corrupt float64
 	// Duplicate sends the packet twice. Replay sends it again after a delay.
 	Duplicate, Replay float64

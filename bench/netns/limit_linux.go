@@ -25,10 +25,10 @@ const (
 	procsFile  = "cgroup.procs"
 )
 
-// hierarchy is a mounted control group hierarchy.
+// hierarchy is a mounted cgroup hierarchy.
 type hierarchy struct {
 	version int
-	// at is the mount point, and root the group that is mounted there.
+	// at is the mount point, and root the cgroup that is mounted there.
 	at, root string
 }
 
@@ -52,7 +52,7 @@ func hierarchiesOf(mountinfo string, controllers ...string) (all []hierarchy, er
 }
 
 // limits finds the hierarchy with the cpu controller. In version 2 it enables the controller for
-// the lab's groups.
+// the lab's cgroups.
 func limits() (h hierarchy, err error) {
 	all, err := hierarchies("/proc/self/mountinfo")
 	if err != nil {
@@ -109,7 +109,7 @@ func (l *Lab) Throttle(i int, share float64) error {
 	return move(group, n.Process.PID)
 }
 
-// Unthrottle removes the limit, if there is one. The process moves to the group of this process.
+// Unthrottle removes the limit, if there is one. The process moves to the cgroup of this process.
 func (l *Lab) Unthrottle(i int) error {
 	h, err := limits()
 	if err != nil {
@@ -120,7 +120,7 @@ func (l *Lab) Unthrottle(i int) error {
 	if _, err := os.Stat(group); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	if h.version == 2 && l.state.Config.memoryLimit() > 0 { // the same group limits its memory
+	if h.version == 2 && l.state.Config.memoryLimit() > 0 { // the same cgroup limits its memory
 		return os.WriteFile(filepath.Join(group, "cpu.max"), []byte("max"), 0)
 	}
 	if n.Process.runs() {
@@ -135,12 +135,12 @@ func (l *Lab) Unthrottle(i int) error {
 	return removeGroup(group)
 }
 
-// group is the directory of a member's group.
+// group is the directory of a member's cgroup.
 func (h hierarchy) group(lab, member string) string {
 	return filepath.Join(h.at, prefix+lab+"-"+member)
 }
 
-// make creates a group with a share of one CPU.
+// make creates a cgroup with a share of one CPU.
 func (h hierarchy) make(group string, share float64) error {
 	if err := os.Mkdir(group, 0o755); err != nil && !errors.Is(err, os.ErrExist) { // #nosec G301: it is no file
 		return err
@@ -154,7 +154,7 @@ func (h hierarchy) make(group string, share float64) error {
 		os.WriteFile(filepath.Join(group, "cpu.cfs_quota_us"), fmt.Append(nil, quota), 0))
 }
 
-// own is the directory of this process's group.
+// own is the directory of this process's cgroup.
 func (h hierarchy) own() (string, error) {
 	b, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
@@ -180,7 +180,7 @@ func move(group string, pid int) error {
 	return os.WriteFile(filepath.Join(group, procsFile), []byte(strconv.Itoa(pid)), 0)
 }
 
-// removeGroup removes a group as soon as its processes have ended.
+// removeGroup removes a cgroup as soon as its processes have ended.
 func removeGroup(group string) error {
 	for until := time.Now().Add(endTime); ; time.Sleep(5 * time.Millisecond) {
 		err := unix.Rmdir(group)
@@ -193,7 +193,7 @@ func removeGroup(group string) error {
 	}
 }
 
-// dropGroups removes all groups of a lab whose processes have ended.
+// dropGroups removes all cgroups of a lab whose processes have ended.
 func dropGroups(name string) error {
 	all, err := hierarchiesOf("/proc/self/mountinfo", "cpu", "memory")
 	for _, h := range all {

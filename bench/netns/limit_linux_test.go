@@ -49,7 +49,7 @@ func groups(t *testing.T, name string) []string {
 	return found
 }
 
-// limited leaves a test out where control groups cannot be written, in a container for instance: no
+// limited leaves a test out where cgroups cannot be written, in a container for instance: no
 // privilege of the tests' brings them. Whether they can is seen from the files, so that limits that
 // fail for another reason fail the test.
 func limited(t *testing.T, l *Lab) {
@@ -63,8 +63,8 @@ func limited(t *testing.T, l *Lab) {
 	}
 }
 
-// writable reports whether some hierarchy of control groups can be written that has the controller
-// of processor time.
+// writable reports whether some hierarchy of cgroups can be written that has the controller of
+// processor time.
 func writable(t *testing.T) bool {
 	t.Helper()
 	mounts, err := os.ReadFile("/proc/self/mounts")

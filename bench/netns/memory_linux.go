@@ -9,7 +9,7 @@ import (
 )
 
 // memoryLimit returns the limit that [Config.Env] gives the nodes in MiB, or 0. The lab holds them
-// to it with control groups, so that the kernel kills one that takes more.
+// to it with cgroups, so that the kernel kills one that takes more.
 func (c *Config) memoryLimit() (mib int64) {
 	for _, v := range c.Env {
 		var n int64
@@ -20,7 +20,7 @@ func (c *Config) memoryLimit() (mib int64) {
 	return mib
 }
 
-// confine moves a node's process to its group, if it has a memory limit.
+// confine moves a node's process to its cgroup, if it has a memory limit.
 func (c *Config) confine(node string, pid int) error {
 	if c.memoryLimit() == 0 {
 		return nil

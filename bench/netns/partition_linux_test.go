@@ -13,7 +13,7 @@ import (
 	"github.com/anodekv/anode/shard/offload"
 )
 
-// entries are those that reached a follower by any way, and by the programs alone.
+// entries are those that reached a follower by any path, and by the programs alone.
 func (c *cluster) entries(i int) (all, fast uint64) {
 	o := c.replica(i).Offload
 	return o.Offloaded + o.Claimed + o.Plain, o.Offloaded
@@ -101,7 +101,8 @@ func TestSplit(t *testing.T) {
 	c.puts(db, 1)
 	few, many := []string{"n0", "n1"}, []string{"n2", "n3", "n4"}
 	c.must(c.Split(c.within(), few, many))
-	// An old leader among the few can decide puts early, for as long as the many have no other one.
+	// An old leader among the few can decide puts on the fast path, for as long as the many have no
+	// other one.
 	c.puts(db, 5)
 	c.eventually("only one of the many leads", func() bool {
 		return !slices.ContainsFunc([]int{0, 1}, func(i int) bool { return c.replica(i).Serving }) &&

@@ -9,7 +9,7 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// Roles waits until a group has a leader, and returns it and its followers. Nodes that are down or
+// Roles waits until a shard has a leader, and returns it and its followers. Nodes that are down or
 // paused are omitted.
 func (l *Lab) Roles(ctx context.Context, group topology.ID) (leader int, followers []int, err error) {
 	for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
@@ -30,7 +30,7 @@ func (l *Lab) Roles(ctx context.Context, group topology.ID) (leader int, followe
 	return -1, nil, fmt.Errorf("shard %d has no leader: %w", group, ctx.Err())
 }
 
-// Replica returns the status of a node's replica of a group, or nil if there is none or the node
+// Replica returns the status of a node's replica of a shard, or nil if there is none or the node
 // does not reply.
 func (l *Lab) Replica(ctx context.Context, i int, group topology.ID) *admin.ReplicaStatus {
 	s, err := statusUnlessPaused(ctx, l, i)

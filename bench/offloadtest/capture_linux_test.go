@@ -45,7 +45,7 @@ func TestCapture(t *testing.T) {
 	}
 }
 
-// The directory has no keys or values, so its marker is the zone of the nodes. The limited user may
+// The metadata has no keys or values, so its marker is the zone of the nodes. The limited user may
 // write the keys with markedPrefix.
 const markedZone, markedUser, markedPrefix, markedPassword = "zone-5e1f07c3", "user-5e1f07c3", "prefix-5e1f07c3/", "password-5e1f07c3"
 

@@ -191,7 +191,7 @@ func propose(ctx context.Context, t *trip) error {
 }
 
 // guessCommands makes the guesses of a listener who knows the commands. The journal has them in
-// clear, so one of the byte ranges around a key there is its command.
+// plaintext, so one of the byte ranges around a key there is its command.
 func (t *trip) guessCommands(ctx context.Context, keys []string) error {
 	const before, after = 128, 256
 	for len(keys) > 0 {
@@ -391,7 +391,7 @@ func certify(certFile, keyFile string) (*tls.Config, error) {
 	return trusting, errors.Join(err, failed, os.WriteFile(certFile, cert, 0o600), os.WriteFile(keyFile, key, 0o600))
 }
 
-// plan reads the directory with the keys of the nodes. With encryption an admin may do so, too.
+// plan reads the metadata with the keys of the nodes. With encryption an admin may do so, too.
 func plan(ctx context.Context, t *trip) error {
 	out, err := t.Operator(ctx, "rebalance", "--dry-run").CombinedOutput()
 	if err == nil && !t.clear {

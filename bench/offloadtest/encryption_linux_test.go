@@ -90,7 +90,7 @@ func sharesOf(ctx context.Context, l *netns.Lab) (w shares, err error) {
 }
 
 // takenEncrypted waits until the kernels do all the work for a new client, whose first commits are
-// proposals, and until that client sees early decisions.
+// proposals, and until that client sees fast-path commits.
 func takenEncrypted(ctx context.Context, l *netns.Lab) (leader int, followers []int, err error) {
 	var w shares
 	for round, until := 0, time.Now().Add(patience); time.Now().Before(until); round++ {

@@ -145,8 +145,8 @@ func waysOf(ctx context.Context, l *netns.Lab, nodes []int) (sum ways, err error
 	return sum, nil
 }
 
-// resumes waits until nearly all entries of all followers go the fast way, without anything being
-// done about it.
+// resumes waits until nearly all entries of all followers go through the kernel, without anything
+// being done about it.
 func resumes(ctx context.Context, l *netns.Lab, db *client.Client) error {
 	const enough, puttings = 0.95, 200
 	var last ways

@@ -83,7 +83,7 @@ func (c *cluster) putOffloaded(n int) {
 	}
 }
 
-// putFast puts n keys, and reports whether nearly all of their entries came the fast way.
+// putFast puts n keys, and reports whether nearly all of their entries came through the kernel.
 func (c *cluster) putFast(db *client.Client, n int) bool {
 	c.tb.Helper()
 	beforeFast, before := c.entries()

@@ -15,7 +15,7 @@ import (
 	"github.com/anodekv/anode/shard/server"
 )
 
-// Puts go the fast way, with an address per node and with one for all.
+// Puts go through the kernel, with an address per node and with one for all.
 func TestPutsGoTheFastWay(t *testing.T) {
 	for name, hosts := range map[string]func(int) string{"own addresses": own, "one address": nil} {
 		t.Run(name, func(t *testing.T) {

@@ -39,7 +39,7 @@ const (
 
 // postgresClient executes the operations of all callers. Reads and puts share pipelines, and the
 // puts of one batch share a commit, as they do in anode. A transaction has a connection to itself.
-// All writers lock rows in the order of their keys, so none is ever repeated.
+// All writers lock rows in the order of their keys, so none is ever retried.
 type postgresClient struct {
 	pool        *pgxpool.Pool
 	reads, puts chan *statement

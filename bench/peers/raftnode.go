@@ -83,7 +83,8 @@ func runRaftNode(stdin io.Reader, stdout, stderr io.Writer, o raftOptions, dir, 
 	return node.Shutdown().Error()
 }
 
-// campaign makes this server start an election, with the message by which a leader hands over.
+// campaign makes this server start an election, with the message by which a leader transfers
+// leadership.
 func campaign(transport *raft.NetworkTransport) error {
 	self := transport.LocalAddr()
 	request := raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}

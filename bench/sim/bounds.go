@@ -61,8 +61,8 @@ func (s *simulation) pauses() wire.Duration {
 }
 
 // steadyOffloads returns the offloads that must do most of their work under a light load. A kernel
-// acknowledges for one loss window after a turn of its replica. If no heartbeat causes a turn in
-// time, the first entry after each pause goes to user space.
+// acknowledges for one loss window after an iteration of its replica. If no heartbeat causes an
+// iteration in time, the first entry after each pause goes to user space.
 func (p Plan) steadyOffloads() replica.Offloads {
 	if p.async() && p.timing().Heartbeat > p.lossWindow() {
 		return p.Kernel.Offloads &^ replica.OffloadAck

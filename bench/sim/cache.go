@@ -83,7 +83,7 @@ func (e *steppedEngine) term() (t term) {
 }
 
 // between is a moment between two steps of the process. settled means that the process has acted on
-// all that it knows: it sends, or it ends its turn.
+// all that it knows: it sends, or it ends its iteration.
 func (s *hosted) between(settled bool) {
 	s.checkEntries(settled)
 	s.admitRead()

@@ -92,7 +92,7 @@ type changes struct {
 	names int
 	// faults says that the nemesis is at work.
 	faults bool
-	// ambush, if set, is called after each turn of a replica.
+	// ambush, if set, is called after each iteration of a replica.
 	ambush func(*hosted)
 }
 
@@ -120,7 +120,7 @@ type configuration struct {
 
 func (l *lineage) latest() *configuration { return l.entered[len(l.entered)-1] }
 
-// learn takes the facts on the disk of a node.
+// learn takes the entries on the disk of a node.
 func (ch *changes) learn(d *metadata.Metadata) {
 	if d.Bootstrap != ch.entries.Bootstrap {
 		ch.bootstrap(d.Bootstrap)

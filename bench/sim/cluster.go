@@ -117,7 +117,7 @@ func (c *cluster) drawClock() clock {
 	})
 }
 
-// inspect checks the invariants that one turn of a replica can break.
+// inspect checks the invariants that one iteration of a replica can break.
 func (c *cluster) inspect(s *hosted) {
 	now := s.engine.State()
 	if now.Chosen < s.seen.Chosen {

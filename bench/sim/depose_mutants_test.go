@@ -9,7 +9,7 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-// runRaces runs a seed in which reads often meet early decisions, and questions meet fences.
+// runRaces runs a seed in which reads often meet fast-path commits, and questions meet fences.
 func runRaces(seed int64) error {
 	s := newPlanned(seed, false, Cut{Faults: 3 * wire.Second}, func(p *Plan) {
 		p.Hosts, p.Replicas, p.Shards, p.Clients, p.Registers, p.Accounts, p.Faults = 3, 3, 2, 8, 2, 4, 3*wire.Second

@@ -11,8 +11,8 @@
 // old clients, forged answers, the operator of users, and scripts.
 //
 // A run has three phases: faults under load; repair, after which all replicas must converge; and
-// the check of the history. After every turn of a replica its invariants are checked. The same seed
-// gives exactly the same run: the report has a hash of all deliveries.
+// the check of the history. After every iteration of a replica its invariants are checked. The same
+// seed gives exactly the same run: the report has a hash of all deliveries.
 //
 // [RunPowerLoss] replaces the first phase by power losses of any hosts, and checks what they have
 // left of each transaction. [Mode.Access] adds encryption, and users whose permissions change.
@@ -36,9 +36,9 @@
 //
 // With changes or moves, each host runs the gossip of the servers, and faults also hit the
 // bootstrap. No second cluster may form, and in the end each name must have one process, with the
-// same facts as all others. These messages are not encoded, and no node runs an earlier version. An
-// emptied node joins if none of the first nodes remembers the cluster, because it could bootstrap a
-// second one.
+// same entries as all others. These messages are not encoded, and no node runs an earlier version.
+// An emptied node joins if none of the first nodes remembers the cluster, because it could
+// bootstrap a second one.
 //
 // With access, tap.go checks nonces and bodies, and permissions.go each answer to a user. No power
 // loss may undo a confirmed change of users. Streams are left out, and baseport.go stands in for

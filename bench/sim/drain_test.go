@@ -8,7 +8,7 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-// The next turn reads the entries that the offload has stored, also if no message has arrived.
+// The next iteration reads the entries that the offload has stored, also if no message has arrived.
 func TestStoredEntriesWaitForNoMessage(t *testing.T) {
 	if err := storedWithoutAMessage(); err != nil {
 		t.Error(err)
@@ -32,9 +32,9 @@ func storedWithoutAMessage() error {
 					f.iterate()
 					after := f.replica.Offload()
 					if after.ClaimsLost > before.ClaimsLost {
-						continue // the kernel has stored an entry during the turn
+						continue // the kernel has stored an entry during the iteration
 					}
-					claimed := after.Claimed - before.Claimed // by user space, in this turn
+					claimed := after.Claimed - before.Claimed // by user space, in this iteration
 					if n := f.offload.slot.Pending() - int(claimed); n > 0 {
 						s.w.fail("%v: %d entries are still not taken in", f, n)
 					}

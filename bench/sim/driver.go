@@ -89,7 +89,7 @@ func (d *driver) now() wire.Time { return d.clock.read(d.s.w.now).Now }
 
 func (d *driver) working() bool { return len(d.calls) > 0 || d.coord.Unfinished() > 0 }
 
-// driverTick is the time between two turns of a driver without messages.
+// driverTick is the time between two iterations of a driver without messages.
 const driverTick = 5 * wire.Millisecond
 
 func (d *driver) tick() {

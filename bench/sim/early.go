@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/txn/coordinator"
 )
 
-// Situations of early decisions.
+// Situations of fast-path commits.
 const (
 	fastCommit  = "commit decided early"
 	earlyMerged = "recorded proposals merged by a new leader"
@@ -36,7 +36,7 @@ func (n *nemesis) mute() func() {
 	return n.c.net.heal
 }
 
-// countEarly counts the situations of early decisions that one turn of a replica shows.
+// countEarly counts the situations of fast-path commits that one iteration of a replica shows.
 func (c *cluster) countEarly(s *hosted, now *replica.State) {
 	if n := now.Merged - s.seen.Merged; n != 0 {
 		c.situations[earlyMerged] += int(n)
@@ -44,8 +44,8 @@ func (c *cluster) countEarly(s *hosted, now *replica.State) {
 }
 
 // checkEarly fails the run if a log has contradicted what the client has reported. After a loss of
-// data, a log may do so: the last transactions are gone, whether they were decided early or not.
-// The checkers of histories find out whether older ones are, too.
+// data, a log may do so: the last transactions are gone, whether they were decided on the fast path
+// or not. The checkers of histories find out whether older ones are, too.
 func (s *simulation) checkEarly(coord *coordinator.Coordinator) {
 	if n := coord.Stats().Ignored[coordinator.IgnoredContradiction]; n > 0 && !s.memory.void {
 		s.w.fail("%d answers contradict the outcomes that a client has reported", n)

@@ -133,7 +133,7 @@ func (p *blackout) forming() bool {
 }
 
 // separate cuts all hosts off from each other, but not from the clients, for longer than a power
-// cut may take back. At first leaders still reply early, and only records have these transactions.
+// loss may take back. At first leaders still reply early, and only records have these transactions.
 // It returns the host of a leader.
 func (p *blackout) separate() *host {
 	leader := p.c.shards[0][int(p.c.views[0])%p.plan().Replicas].host

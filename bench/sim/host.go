@@ -47,7 +47,7 @@ type host struct {
 	// hosted are its replicas. seats has them by shard, and in runs with changes those that it may
 	// get, too.
 	hosted, seats []*hosted
-	// In runs with changes, file is the directory on its disk, and node its process, or nil.
+	// In runs with changes, file is the metadata on its disk, and node its process, or nil.
 	file *metadata.File
 	node *node
 	// reclaims: its process starts with --reclaim, until it has its name again. joins: it starts
@@ -82,13 +82,13 @@ type hosted struct {
 	stepped *steppedEngine
 	// killed is the engine that was killed last, or nil.
 	killed     *engine.Engine
-	starts     int // number of starts; turns that were scheduled in an earlier incarnation have no effect
+	starts     int // number of starts; iterations that were scheduled in an earlier incarnation have no effect
 	inbox      []transport.Datagram
 	planned    bool
 	turning    bool
 	iterations int
-	// turnedAt is when the last turn began, and sleepsUntil when the next one does at the latest.
-	// alarmAt is that of the latest event that sees to it.
+	// turnedAt is when the last iteration began, and sleepsUntil when the next one does at the
+	// latest. alarmAt is that of the latest event that sees to it.
 	turnedAt, sleepsUntil, alarmAt wire.Time
 	offload                        *kernelOffload // while the replica runs, if the host has offloads
 	seen                           replica.State
@@ -148,7 +148,7 @@ func (s *hosted) boot() {
 		node.news(s.shard).Locate(&cfg)
 		cfg.Members = func(m paxos.Membership) {
 			if m.Publish {
-				s.c.w.after(0, func() { s.c.changes.checkPublication(s, m) }) // it may have entered in this turn
+				s.c.w.after(0, func() { s.c.changes.checkPublication(s, m) }) // it may have entered in this iteration
 				node.update(hosting.Members(s.shard, m))
 			}
 		}
@@ -256,7 +256,7 @@ func (s *hosted) receive(d transport.Datagram) {
 	s.plan(s.c.w.between(2*wire.Microsecond, 20*wire.Microsecond))
 }
 
-// plan schedules a turn.
+// plan schedules an iteration.
 func (s *hosted) plan(d wire.Duration) {
 	if s.planned || s.host.paused {
 		return
@@ -271,7 +271,7 @@ func (s *hosted) plan(d wire.Duration) {
 	})
 }
 
-// sleep schedules a turn for the end of a wait by the clock of the host.
+// sleep schedules an iteration for the end of a wait by the clock of the host.
 func (s *hosted) sleep(wait wire.Duration) {
 	now := s.c.w.now
 	s.sleepsUntil = now.Add(wire.Duration(float64(wait)/s.host.clock.rate) + 1)
@@ -295,7 +295,7 @@ func (s *hosted) setAlarm() {
 	})
 }
 
-// checkDone fails the run if a turn has left duties, unless the replica stands still.
+// checkDone fails the run if an iteration has left duties, unless the replica stands still.
 func (s *hosted) checkDone(now wire.Time) {
 	if s.replica.Left() || s.replica.DiskError() != nil {
 		return

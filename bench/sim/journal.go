@@ -44,7 +44,7 @@ type journal struct {
 	syncing  bool
 	hangs    bool // the disk
 	lags     bool // what Lags returned last
-	// usableAt is the last turn in which the log needed no checkpoint.
+	// usableAt is the last iteration in which the log needed no checkpoint.
 	usableAt wire.Time
 }
 
@@ -317,7 +317,7 @@ func (j *journal) end() {
 }
 
 // checkpoint sometimes saves the state, and soon if the log cannot be used without. An idle replica
-// has few turns, so chance alone could take many seconds.
+// has few iterations, so chance alone could take many seconds.
 func (j *journal) checkpoint() {
 	if !j.disk.replaced {
 		j.usableAt = j.s.c.w.now

@@ -10,8 +10,8 @@ import (
 )
 
 // Lasting faults. The host of a leader gets one fault, and keeps it. After settleTime each shard
-// must serve nearly as much as when that host leads nothing. No other host may hand over, and none
-// at all if the fault is at all hosts or at one client.
+// must serve nearly as much as when that host leads nothing. No other host may transfer leadership,
+// and none at all if the fault is at all hosts or at one client.
 
 const (
 	settleTime  = 4 * wire.Second
@@ -164,7 +164,7 @@ func (l *lasting) judgeService(pace wire.Duration) error {
 	return nil
 }
 
-// judgeHandOvers checks that only the victim has handed over or is called degraded.
+// judgeHandOvers checks that only the victim has transferred leadership or is called degraded.
 func (l *lasting) judgeHandOvers() error {
 	for _, s := range running(l.c.shards...) {
 		leader := l.leaderOf(s.shard)

@@ -73,7 +73,7 @@ func (l *lasting) alternate(period wire.Duration, share float64, set func(faulty
 	}
 }
 
-// starve stops hosts for most of the time, as the limit of a control group does.
+// starve stops hosts for most of the time, as the limit of a cgroup does.
 func (l *lasting) starve(hosts ...*host) {
 	l.alternate(l.w.between(25*wire.Millisecond, 100*wire.Millisecond), 0.7+0.25*l.degree, func(stopped bool) {
 		for _, h := range hosts {

@@ -48,9 +48,9 @@ func (p *Plan) rateSpread() float64 {
 	return 2 * maxRate / 1000.0
 }
 
-// checkReads checks the reads that a replica has confirmed in one turn. While it reads by a lease,
-// no other replica may serve in a later view. It runs after each turn, even if the disk holds up
-// what the replica sends: when the disk has recovered, another replica may serve.
+// checkReads checks the reads that a replica has confirmed in one iteration. While it reads by a
+// lease, no other replica may serve in a later view. It runs after each iteration, even if the disk
+// holds up what the replica sends: when the disk has recovered, another replica may serve.
 func (c *cluster) checkReads(s *hosted, now *replica.State) {
 	if now.Reads == s.seen.Reads {
 		return

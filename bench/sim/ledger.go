@@ -54,7 +54,7 @@ type moment struct {
 	generation wire.Generation
 }
 
-// slack allows for the turn in which a replica notices that its disk lags, and for clocks that
+// slack allows for the iteration in which a replica notices that its disk lags, and for clocks that
 // drift.
 const slack = 30 * wire.Millisecond
 

@@ -16,7 +16,7 @@ import (
 type moves struct {
 	c      *cluster
 	shards []*owner
-	// ambush, if set, is called after each turn of a leader.
+	// ambush, if set, is called after each iteration of a leader.
 	ambush func(wire.ShardID)
 }
 
@@ -46,7 +46,7 @@ func ownedAt(state *participant.Reader, key []byte, at txn.Timestamp) bool {
 	return at > o.Forgotten && o.At(at).HasKey(key)
 }
 
-// inspect follows a shard through its moves, after a turn of one of its replicas.
+// inspect follows a shard through its moves, after an iteration of one of its replicas.
 func (m *moves) inspect(s *hosted) {
 	o, state := m.shards[s.shard], s.engine.Participant()
 	if state.Applied() < o.applied {
@@ -55,7 +55,7 @@ func (m *moves) inspect(s *hosted) {
 	now := s.engine.Core().State()
 	if now.Role.Serving && now.LastNormal >= o.view {
 		o.leader, o.view = s, now.LastNormal
-	} else if !now.Role.Serving && !s.seen.Role.Serving { // else it has served in this turn
+	} else if !now.Role.Serving && !s.seen.Role.Serving { // else it has served in this iteration
 		return
 	}
 	if state.Applied() > o.applied {

@@ -17,13 +17,13 @@ import (
 const dutiesEvery, busyEvery = wire.Second, 20 * wire.Millisecond
 
 // node is the process on a host in a run with changes. It stands for shard/server, and leaves all
-// decisions to the packages gossip, directory and hosting, as that does.
+// decisions to the packages gossip, metadata and hosting, as that does.
 type node struct {
 	c    *cluster
 	host *host
-	core *gossip.Core // nil while it asks for the directory of the cluster to join
+	core *gossip.Core // nil while it asks for the metadata of the cluster to join
 	view *gossip.View
-	// stored has the facts of the view. It is nil until the process has its name, and that is on
+	// stored has the entries of the view. It is nil until the process has its name, and that is on
 	// disk.
 	stored *metadata.Metadata
 	// named: it has its name. saving: it writes its file. unsaved: it has to do that again.
@@ -49,7 +49,7 @@ func (c *cluster) startNode(h *host) {
 
 func (c *cluster) draw() uint64 { return c.w.rand.Uint64() | 1 }
 
-// join asks any machine for the directory, as a command does, until one gives it. An operator adds
+// join asks any machine for the metadata, as a command does, until one gives it. An operator adds
 // nodes only to a cluster that has served.
 func (n *node) join() {
 	if n.core != nil {
@@ -66,7 +66,7 @@ func (n *node) askToJoin(at wire.Addr, proof wire.Op) {
 }
 
 // begin starts the core from the file. The configuration has the names of the present nodes as
-// hosts, and facts have only addresses.
+// hosts, and entries have only addresses.
 func (n *node) begin(recalled bool) {
 	c, h := n.c, n.host
 	cfg := gossip.Config{
@@ -179,19 +179,19 @@ func (n *node) receive(port uint16, m *gossip.Message) {
 	}
 }
 
-// known returns all facts of the node, also those that are not on disk yet.
+// known returns all entries of the node, also those that are not on disk yet.
 func (n *node) known() *metadata.Metadata {
 	file, _ := n.core.File()
 	return &file.Metadata
 }
 
-// command takes the facts of a command.
+// command takes the entries of a command.
 func (n *node) command(entries metadata.Metadata) {
 	n.core.Command(n.host.clock.read(n.c.w.now).Now, &metadata.News{Metadata: entries})
 	n.tick()
 }
 
-// update lets a replica add facts.
+// update lets a replica add entries.
 func (n *node) update(add func(*metadata.Metadata) bool) {
 	if n.core.Update(add) {
 		n.save()
@@ -199,8 +199,8 @@ func (n *node) update(add func(*metadata.Metadata) bool) {
 	}
 }
 
-// save writes the facts to the disk, which takes some time, and rarely long. Other nodes hear of
-// them at once, so a crash can take a fact from its author and leave it with others.
+// save writes the entries to the disk, which takes some time, and rarely long. Other nodes hear of
+// them at once, so a crash can take an entry from its author and leave it with others.
 func (n *node) save() {
 	n.unsaved = n.saving
 	if n.saving {
@@ -314,7 +314,7 @@ func (s *hosted) delete() bool {
 	return true
 }
 
-// topologyReply returns what a node with some facts tells clients, with addresses as hosts.
+// topologyReply returns what a node with some entries tells clients, with addresses as hosts.
 func topologyReply(stored, known *metadata.Metadata) txn.TopologyReply {
 	return (&gossip.View{Metadata: *stored, Topology: stored.Topology()}).TopologyReply(known.Slots)
 }

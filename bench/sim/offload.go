@@ -28,7 +28,7 @@ type kernelOffload struct {
 	recent [8]transport.Datagram
 	next   int
 	fences int
-	// found says that a fence has found entries in this turn that only the kernel had.
+	// found says that a fence has found entries in this iteration that only the kernel had.
 	found bool
 	// gapped and full say that entries were passed on to user space for this reason, and none was
 	// stored since.

@@ -14,7 +14,7 @@ import (
 // clientOutdated is a situation of runs with changes.
 const clientOutdated = "request of a client that never asks again, after a change"
 
-// oldClient reads and writes registers with a bare coordinator. It shares no requests and repeats
+// oldClient reads and writes registers with a bare coordinator. It shares no requests and retries
 // nothing. In most runs it keeps its layout. It is also the reader of each [deposal].
 type oldClient struct {
 	*driver

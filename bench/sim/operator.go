@@ -62,7 +62,7 @@ func (n *nemesis) joinSpares() {
 	}
 }
 
-// read returns a node that answers, or nil. A command works with the facts of this node.
+// read returns a node that answers, or nil. A command works with the entries of this node.
 func (n *nemesis) read() *node {
 	if h := n.c.anyHost(); h.answers() {
 		return h.node

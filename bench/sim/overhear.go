@@ -13,7 +13,7 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// The SDK does not say which way a call has taken. The simulator learns that from the frames of a
+// The SDK does not say which path a call has taken. The simulator learns that from the frames of a
 // process, and from the counts of its coordinator.
 
 // Situations of commits.

@@ -10,7 +10,7 @@ import (
 	"github.com/anodekv/anode/internal/wire"
 )
 
-// Progress. Slow and quick transactions share keys, and run again after conflicts. Under faults
+// Progress. Slow and quick transactions share keys, and are retried after conflicts. Under faults
 // they are a part of the load. Afterwards the quick ones do not stop until the slow ones have
 // ended, so these never find a gap. Then each must commit, within maxRuns and progressBound.
 

@@ -56,7 +56,7 @@ type attempt struct {
 	// ids are those of its commits, as far as they were overheard. They are above afterSeq.
 	ids      []txn.ID
 	afterSeq uint64
-	// early is the number of early decisions of its client before the commit.
+	// early is the number of fast-path commits of its client before the commit.
 	early        uint64
 	held, inTurn bool
 	uncommitted  bool
@@ -90,7 +90,7 @@ func (r *record) Options(readOnly bool) (all []client.Option) {
 }
 
 // Reset lets the next run begin when the function of the last one has returned. The SDK may have
-// chosen its moment at any time since.
+// chosen its timestamp at any time since.
 func (r *record) Reset() {
 	next := &attempt{of: r, txn: check.Txn{Client: r.txn.Client, Start: max(r.txn.Start, int64(r.sealedAt))}}
 	if r.sealed {

@@ -11,11 +11,11 @@ import (
 // The checks notice mistakes of the SDK. Seeds miss these, which its scenarios detect:
 //
 //   - moment-without-locks, unlocked-key-trusted, unlocked-range-trusted, unlocked-key-may-be-new:
-//     while a moment is being chosen, one client must write at a shard that has voted, and then
-//     another at one that has not. The run at that moment must read both, and commit.
+//     while a timestamp is being chosen, one client must write at a shard that has voted, and then
+//     another at one that has not. The attempt at that timestamp must read both, and commit.
 //   - past-absence-is-recent, past-range-is-recent: a range or an absent key must change between a
-//     held moment and its read, and nothing else until the commit. The history shows that only if
-//     the run cannot have taken place at its moment.
+//     locked snapshot and its read, and nothing else until the commit. The history shows that only
+//     if the attempt cannot have taken place at its timestamp.
 //   - read-outlasts-move: a key must change and move between its read and the commit, and the
 //     position from the source must pass at the target.
 //   - range-outlasts-move, scan-keeps-its-shards: a scanned range must move before the commit or

@@ -29,7 +29,7 @@ type holders struct {
 }
 
 // sentPayments is one transaction. It has several payments if it is merged, and none if it finds
-// the moment of a reader.
+// the timestamp of a reader.
 type sentPayments struct {
 	process  *process
 	payments []*payment
@@ -137,7 +137,7 @@ func (t *sentPayments) exception(noticed wire.Time) string {
 		return heldByLast
 	case slices.ContainsFunc(t.payments, func(p *payment) bool { return p.committed() && p.ended < noticed }):
 		return heldByReported
-	case len(t.payments) == 0 && t.votedAt != 0 && t.votedAt < noticed: // no call returns with a moment
+	case len(t.payments) == 0 && t.votedAt != 0 && t.votedAt < noticed: // no call returns with a timestamp
 		return heldByReported
 	}
 	return ""

@@ -103,7 +103,7 @@ func within(seeds int, names ...string) (all []Situation) {
 	return all
 }
 
-// countSituations counts the situations that one turn of a replica shows.
+// countSituations counts the situations that one iteration of a replica shows.
 func (c *cluster) countSituations(s *hosted, now *replica.State) {
 	was := &s.seen
 	if n := now.Snapshots.Restored - was.Snapshots.Restored; n > 0 {

@@ -18,7 +18,7 @@ const (
 	imagePrepared    = "snapshot with prepared transactions"
 )
 
-// countNewLeader counts the situations of a new leader, in its first turn in which it serves.
+// countNewLeader counts the situations of a new leader, in its first iteration in which it serves.
 func (c *cluster) countNewLeader(s *hosted, now *replica.State) {
 	if now.LastNormal > c.views[s.shard]+1 {
 		c.situations[viewSkipped]++
@@ -28,7 +28,7 @@ func (c *cluster) countNewLeader(s *hosted, now *replica.State) {
 	}
 }
 
-// countViews counts the situations of views that a turn shows.
+// countViews counts the situations of views that an iteration shows.
 func (c *cluster) countViews(s *hosted, now *replica.State) {
 	was := &s.seen
 	switch {

@@ -6,7 +6,8 @@ import (
 	"github.com/anodekv/anode/internal/wire"
 )
 
-// A leader is 20 ms away from its followers. It hands over only if its clients are with them.
+// A leader is 20 ms away from its followers. It transfers leadership only if its clients are with
+// them.
 func TestSlowADistantLeaderFollowsItsClients(t *testing.T) {
 	for _, besideLeader := range []bool{true, false} {
 		s := newPlanned(1, false, Cut{}, func(p *Plan) {

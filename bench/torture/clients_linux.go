@@ -165,7 +165,8 @@ func (c *clients) launch(ctx context.Context, spec history.LoadSpec, crashSafe b
 func (r *run) launch(ctx context.Context, t task) (*process, error) {
 	p := &process{cmd: r.lab.Command(ctx, r.Self, ClientsCommand)}
 	p.cmd.Stdout, p.cmd.Stderr = &p.out, &p.err
-	// The system hangs up on an orphaned shard with a paused process, so that has one of its own.
+	// The system hangs up on an orphaned process group with a paused process, so that has one of
+	// its own.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: t.Lock != nil}
 	var err error
 	if p.in, err = p.cmd.StdinPipe(); err != nil {

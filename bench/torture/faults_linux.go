@@ -181,7 +181,7 @@ func (n *nemesis) slow(ctx context.Context, node int, s Fault) error {
 	return nil
 }
 
-// throttle limits the CPU time of a process by a control group.
+// throttle limits the CPU time of a process by a cgroup.
 func (n *nemesis) throttle(ctx context.Context, node int, s Fault) error {
 	if err := n.lab.Throttle(node, netns.LeastShare+0.6*s.Degree); err != nil {
 		return err
@@ -268,7 +268,7 @@ func (n *nemesis) sides(bits int) (a, b []string) {
 // all returns the indexes of all nodes.
 func (n *nemesis) all() []int { return n.lab.Members() }
 
-// families shards the kinds of frames that packet faults select.
+// families groups the kinds of frames that packet faults select.
 var families = [][]wire.Kind{
 	{wire.KindAccept, wire.KindPiece},
 	{wire.KindAccepted},

@@ -74,7 +74,7 @@ func (l *ledgerLoad) follow(ctx context.Context, db *client.Client, beside []str
 const unusedPrefix = "_"
 
 // unusedKeys makes up keys of a shard that nobody writes. A transaction that reads so many is not
-// decided early, which would keep it from being merged.
+// decided on the fast path, which would keep it from being merged.
 func (l *ledgerLoad) unusedKeys(db *client.Client, beside string) (keys []string) {
 	for len(keys) < wire.ProposalCells-1 {
 		if key := unusedPrefix + strconv.FormatInt(l.keys.Add(1), 36); db.ShardOf(key) == db.ShardOf(beside) {

@@ -37,7 +37,7 @@ type nemesis struct {
 	say    func(format string, args ...any)
 	faults *netns.Faults
 	clocks *clocks
-	// limits describes how CPU time is limited: by control groups or by signals.
+	// limits describes how CPU time is limited: by cgroups or by signals.
 	limits string
 	starve func(context.Context, int, Fault) error
 	// killClients kills a client process and starts another.

@@ -14,7 +14,7 @@ import (
 	"github.com/anodekv/anode/shard/server"
 )
 
-// retryPause is the time after which the operator repeats a command that has failed.
+// retryPause is the time after which the operator retries a command that has failed.
 const retryPause = 300 * time.Millisecond
 
 // operator makes one change after the other, while the nemesis injects faults.
@@ -56,7 +56,7 @@ func (o *operator) play(ctx context.Context, over <-chan struct{}) error {
 	}
 }
 
-// command repeats a command until it succeeds. Faults can make it refuse or fail.
+// command retries a command until it succeeds. Faults can make it refuse or fail.
 func (o *operator) command(ctx context.Context, args ...string) error {
 	for said := ""; ; o.repeated++ {
 		attempt, cancel := context.WithCancel(ctx)

@@ -41,8 +41,8 @@ type Config struct {
 	Log io.Writer
 }
 
-// farApart is the one-way delay between hosts if transactions may be decided early. Between near
-// hosts that would not pay, and clients would rarely ask for it.
+// farApart is the one-way delay between hosts if transactions may be decided on the fast path.
+// Between near hosts that would not pay, and clients would rarely ask for it.
 const farApart = 2 * time.Millisecond
 
 // run is the state of a run.

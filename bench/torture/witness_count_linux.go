@@ -141,7 +141,7 @@ func readList(ctx context.Context, key []byte) (list []int, err error) {
 	return list, nil
 }
 
-// redisConn is a connection to the Redis server. Unlike a library, it never repeats a command.
+// redisConn is a connection to the Redis server. Unlike a library, it never retries a command.
 type redisConn struct {
 	net.Conn
 	replies *bufio.Reader

@@ -85,7 +85,7 @@ func TestDumpsAndBackups(t *testing.T) {
 	})
 }
 
-// redis starts the Redis server of a build, and returns a client that never repeats a command.
+// redis starts the Redis server of a build, and returns a client that never retries a command.
 func (c *cluster) redis(b build, env ...string) (db *redis.Client, stop func()) {
 	c.t.Helper()
 	server := c.spawn(b, "redis.log", append(env, "redis")...)

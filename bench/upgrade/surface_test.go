@@ -294,7 +294,7 @@ func (s *survey) routes() {
 	s.request(http.MethodPost, "/recover", `{"shard":1,"accept_data_loss":true}`, http.StatusConflict)
 }
 
-// request repeats a request until it gets a status code, and notes the fields of the answer.
+// request retries a request until it gets a status code, and notes the fields of the answer.
 func (s *survey) request(method, path, body string, want int) {
 	s.t.Helper()
 	s.await(method+" "+path+" "+body, func() error {

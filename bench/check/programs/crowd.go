@@ -7,8 +7,8 @@ import (
 	"github.com/anodekv/anode/internal/wire"
 )
 
-// wideShare is the share of a crowd's updates that read too many keys to be decided early. They
-// are merged also while the client prefers early decisions.
+// wideShare is the share of a crowd's updates that read too many keys to be decided on the fast
+// path. They are merged also while the client prefers the fast path.
 const wideShare = 0.7
 
 // UsePair reads a pair of the keys of a crowd, and usually writes them. It reports whether it has

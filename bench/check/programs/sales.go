@@ -16,7 +16,7 @@ import (
 )
 
 // In a rush, many workers write one key and a few others at the same time. So its shard votes last,
-// or hands tentative values on.
+// or hands uncommitted values on.
 //
 // Most rushes are sales: each adds 1 to the total of a shop, and to one of its tills. A reader that
 // gets another total than the sum of the tills has half of a transaction, or a value that was never
