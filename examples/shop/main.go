@@ -101,7 +101,7 @@ func (s *shop) routes() http.Handler {
 	return mux
 }
 
-// answer writes a result as JSON. After the status 503, a customer can repeat any request.
+// answer writes a result as JSON. After the status 503, a customer can retry any request.
 func answer(handle func(context.Context, *http.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), requestTime)
