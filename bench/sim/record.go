@@ -30,7 +30,7 @@ const (
 // stampShare is the share of the updates that ask for their stamp.
 const stampShare = 0.25
 
-// record is a transaction in progress. Each run of its function that reaches the commit is a
+// record is a transaction in progress. Each attempt of its function that reaches the commit is a
 // transaction of the history.
 type record struct {
 	*attempt
@@ -89,8 +89,8 @@ func (r *record) Options(readOnly bool) (all []client.Option) {
 	return all
 }
 
-// Reset lets the next run begin when the function of the last one has returned. The SDK may have
-// chosen its timestamp at any time since.
+// Reset lets the next attempt begin when the function of the last one has returned. The SDK may
+// have chosen its timestamp at any time since.
 func (r *record) Reset() {
 	next := &attempt{of: r, txn: check.Txn{Client: r.txn.Client, Start: max(r.txn.Start, int64(r.sealedAt))}}
 	if r.sealed {
@@ -158,7 +158,7 @@ func (r *record) Seal(ctx context.Context, tx *client.Txn) error {
 	return nil
 }
 
-// seal records that the run may take effect. It returns the receipts that it must write, too.
+// seal records that the attempt may take effect. It returns the receipts that it must write, too.
 func (r *record) seal() []txn.Write {
 	r.sealed = true
 	r.sealedAt = r.s.w.now
@@ -199,7 +199,7 @@ func timestampOf(t time.Time) txn.Timestamp {
 	return txn.Timestamp(t.UnixNano())
 }
 
-// changes returns the number of keys that the run writes.
+// changes returns the number of keys that the attempt writes.
 func (a *attempt) changes() int { return len(a.written) + len(a.entry.receipts()) }
 
 // abandon ends the transaction of a process that is gone.
@@ -260,7 +260,7 @@ func (r *record) owners(of slots.Set) (shards []wire.ShardID) {
 
 func (r *record) ownersOf(key string) []wire.ShardID { return r.owners(slots.OfKey([]byte(key))) }
 
-// shards returns the shards in which the run may have read or written.
+// shards returns the shards in which the attempt may have read or written.
 func (a *attempt) shards() (all []wire.ShardID) {
 	keys := slices.Clone(a.written)
 	for _, u := range a.uses {
@@ -301,7 +301,7 @@ func (r *record) checkConflict(err error) {
 	}
 }
 
-// countCommit counts the situations of a run that has committed.
+// countCommit counts the situations of an attempt that has committed.
 func (r *record) countCommit() {
 	switch count := r.s.c.situations; {
 	case !r.sealed || len(r.uses) == 0:

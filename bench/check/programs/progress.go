@@ -33,7 +33,7 @@ func (w *Worker) unequal(ctx context.Context) {
 }
 
 // persist runs a transaction. In a calm load every error is a violation, also a denial.
-// committed, if it is not nil, gets the last run.
+// committed, if it is not nil, gets the last attempt.
 func (w *Worker) persist(ctx context.Context, name string, do func(context.Context, Tx) error, committed func(Tx)) {
 	w.Run(ctx, func(ctx context.Context, r Record) error {
 		var last Tx
@@ -50,7 +50,7 @@ func (w *Worker) persist(ctx context.Context, name string, do func(context.Conte
 	})
 }
 
-// busyKey prefers the first key, so that it changes during each run of a slow transaction.
+// busyKey prefers the first key, so that it changes during each attempt of a slow transaction.
 func (w *Worker) busyKey() string { return w.Keys.Key(Busy, w.Rand.IntN(2)*w.Rand.IntN(busyKeys)) }
 
 func (w *Worker) scanBusy(ctx context.Context, t Tx) error {

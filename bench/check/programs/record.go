@@ -40,7 +40,7 @@ type Record interface {
 	Op(ops ...check.Op)
 	// Used reports a use of keys, also one that has failed or that the history omits.
 	Used(u Use)
-	// Seal is called after the last operation of a run, before it can take effect. It may add
+	// Seal is called after the last operation of an attempt, before it can take effect. It may add
 	// writes to tx, which is nil for a call that is a transaction by itself.
 	Seal(ctx context.Context, tx *client.Txn) error
 	// End records the end of the transaction.

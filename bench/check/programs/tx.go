@@ -30,7 +30,7 @@ func (w *Worker) View(ctx context.Context, do func(context.Context, Tx) error) b
 	})
 }
 
-// recording returns a function for the SDK that records each run of do.
+// recording returns a function for the SDK that records each attempt of do.
 func (w *Worker) recording(r Record, do func(context.Context, Tx) error) func(context.Context, *client.Txn) error {
 	return func(ctx context.Context, t *client.Txn) error {
 		r.Reset()

@@ -12,9 +12,9 @@ import (
 	"github.com/anodekv/anode/internal/env"
 )
 
-// A wandering function draws its steps anew in each run. So it leaves the keys that the SDK has
-// protected after the last run, and writes after runs that have only read. Quick writers of the
-// same keys make it lose.
+// A wandering function draws its steps anew in each attempt. So it leaves the keys that the SDK has
+// protected after the last attempt, and writes after attempts that have only read. Quick writers of
+// the same keys make it lose.
 
 const (
 	// wanderKeys is the number of members of each set that it uses.

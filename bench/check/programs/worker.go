@@ -40,7 +40,8 @@ type Worker struct {
 	Generation int
 	// OnlyUpdates means that it writes only with Update, so that [Record.Seal] can add writes.
 	OnlyUpdates bool
-	// Runs bounds the runs of [Slow] and [Quick] transactions. If Calm is set, each must commit.
+	// Runs bounds the attempts of [Slow] and [Quick] transactions. If Calm is set, each must
+	// commit.
 	Runs int
 	Calm bool
 
