@@ -64,7 +64,7 @@ func (w *Worker) scanSlowly(ctx context.Context, t Tx) error {
 	return err
 }
 
-// readLong also reads a key of another workload, and another one in each run.
+// readLong also reads a key of another workload, and another one in each attempt.
 func (w *Worker) readLong(ctx context.Context) {
 	w.persist(ctx, "a long reader", func(ctx context.Context, t Tx) error {
 		err := w.scanSlowly(ctx, t)
