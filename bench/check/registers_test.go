@@ -1,6 +1,7 @@
 package check
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -35,6 +36,21 @@ func TestRegistersUnknown(t *testing.T) {
 	}
 	if v := Registers(History{before, with(Aborted, maybe), after}); v.OK {
 		t.Fatalf("an aborted delete had an effect: %v", v)
+	}
+}
+
+// After a loss of data, a counter passes its values again, and all lost writes count as unknown.
+func TestRegistersWithManyLostWrites(t *testing.T) {
+	const values = 60
+	var h History
+	last := Absent
+	for i := range int64(values) {
+		value := fmt.Sprint(i)
+		h = append(h, with(Unknown, did(i, i, Write("x", value))), did(100+2*i, 101+2*i, Read("x", last), Write("x", value)))
+		last = Of(value)
+	}
+	if v := Registers(append(h, did(300, 301, Read("x", last)))); !v.OK {
+		t.Fatal(v)
 	}
 }
 
