@@ -1,10 +1,10 @@
 // Package baseport is the client of the nodes' base ports, for the SDK, commands and joining nodes.
 // It resolves addresses, proves its own, logs in, and returns authentic answers. It has no timer
-// and no receive loop: the caller chooses whom to ask, receives, and repeats its questions.
+// and no receive loop: the caller chooses whom to ask, receives, and retransmits its questions.
 //
 // A client begins in plaintext, with a question that contains no data. It logs in when a node says
 // that its encryption is not off, or that it cannot read a request. After a login it sends nothing
-// in clear, and believes nothing in plaintext.
+// in plaintext, and believes nothing that arrives so.
 package baseport
 
 import (

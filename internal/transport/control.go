@@ -30,7 +30,7 @@ type answer struct {
 	invitation identity // Invitation
 }
 
-// request sends a request by UDP, and repeats it until the answer arrives.
+// request sends a request by UDP, and retransmits it until the answer arrives.
 func (s *streams) request(to wire.Addr, f *wire.Frame, patience time.Duration) (a answer, ok bool) {
 	answers, forget := s.expect(to, f)
 	defer forget()

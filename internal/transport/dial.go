@@ -172,7 +172,7 @@ func (s *streams) dial(to wire.Addr) (*tcpConn, error) {
 }
 
 // pathChanged closes the connection to a peer whose path has turned out to be narrow. Without ICMP,
-// TCP would repeat its large packets for ever. The next connection sends smaller ones.
+// TCP would retransmit its large packets for ever. The next connection sends smaller ones.
 func (s *streams) pathChanged(to wire.Addr, now Path) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -35,5 +35,5 @@
 // carry the frames as they are, so they are covered, too.
 //
 // An [Outbox] packs the frames for one destination into few datagrams. It never holds a frame back
-// to wait for others: frames share a datagram because they were ready in the same turn.
+// to wait for others: frames share a datagram because they were ready in the same iteration.
 package transport

@@ -120,7 +120,7 @@ func listenForUsers(t *testing.T) *dualConn {
 	return node.(*dualConn)
 }
 
-// carry repeats a frame until its body arrives. Both owners receive meanwhile.
+// carry retransmits a frame until its body arrives. Both owners receive meanwhile.
 func carry(t *testing.T, from, to Conn, sender, receiver *seal.Keys, f *wire.Frame) {
 	t.Helper()
 	o, cipher, in := encrypting(sender), seal.NewCipher(receiver, nil), make([]Datagram, 4)

@@ -112,7 +112,7 @@ func (s *streams) assemble(from wire.Addr, fragment []byte) int {
 	}
 	for len(a.frame.data)+len(part) > cap(a.frame.data) {
 		if _, ok := s.inbox.tryGrow(&a.frame); !ok {
-			return a.arrived // the sender repeats it
+			return a.arrived // the sender retransmits it
 		}
 	}
 	a.frame.data = append(a.frame.data, part...)

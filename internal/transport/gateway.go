@@ -77,7 +77,8 @@ func (g *Gateway) serve(c *tcpConn) {
 }
 
 // passes reports whether a datagram from a tunnel may go to a port. The base port takes nothing
-// larger than by UDP. It also takes a command's question for the directory, and checks its key.
+// larger than by UDP. It also takes a command's question for the cluster metadata, and checks its
+// key.
 func passes(offset uint16, kind wire.Kind, size int) bool {
 	request := kind.FromClient() && kind != wire.KindPropose
 	if offset == 0 {

@@ -34,7 +34,7 @@ const (
 	//
 	//	0             18             36
 	//	| own address | address here |        of a replica
-	//	| own address | time | code  |        an invitation: 8 bytes of time, 8 of code, 2 zero
+	//	| own address | time | MAC   |        an invitation: 8 bytes of time, 8 of MAC, 2 zero
 	identityBytes = 36
 	addrBytes     = 18 // IPv6, or IPv4 in its mapped form, and the port
 	helloBytes    = wire.HeaderSize + identityBytes

@@ -202,7 +202,7 @@ func TestAFullOutboxRefusesUntilItIsFlushed(t *testing.T) {
 	put(t, o, red, f)
 }
 
-// The largest frame can be sent to all replicas of the largest group in one flush, because it is
+// The largest frame can be sent to all replicas of the largest shard in one flush, because it is
 // stored once.
 func TestTheLargestFrameToAll(t *testing.T) {
 	o, c := NewOutbox(0), new(tape)

@@ -32,8 +32,8 @@ var hasty = func() tcpTimeouts {
 }()
 
 // patient are timeouts that close no slow connection, and send nothing in fragments. With the
-// default ones, a Conn on a busy machine may drop a datagram, and the protocols repeat it. So these
-// are for each test that sends only once, or counts connections.
+// default ones, a Conn on a busy machine may drop a datagram, and the protocols retransmit it. So
+// these are for each test that sends only once, or counts connections.
 var patient = func() tcpTimeouts {
 	p := defaultTimeouts
 	p.dial = patience
@@ -317,7 +317,7 @@ func TestAnInboxIsBounded(t *testing.T) {
 	}
 }
 
-// A frame that is sent again differs in what is known to be chosen, or in a proof, and in its code.
+// A frame that is sent again differs in what is known to be chosen, or in a proof, and in its MAC.
 func TestWhatWaitsAlreadyIsNotQueuedTwice(t *testing.T) {
 	alice := listenHasty(t, patient)
 	deaf, err := net.Listen("tcp", "127.0.0.1:0") // takes the connection and reads nothing

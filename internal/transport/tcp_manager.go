@@ -193,7 +193,7 @@ func (m *manager) evict(c *tcpConn) {
 
 // unregister closes a connection and removes it. Further calls have no effect.
 func (m *manager) unregister(c *tcpConn) {
-	_ = c.conn.Close() // data that was not sent is lost, and the protocols repeat it
+	_ = c.conn.Close() // data that was not sent is lost, and the protocols retransmit it
 	if _, open := m.open[c.class][c]; open && c.class == fromClient {
 		m.budget.clients.Add(-1)
 	}

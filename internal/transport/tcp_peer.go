@@ -121,7 +121,7 @@ type sendQueue struct {
 }
 
 // push queues a copy of a datagram. It fails if the queue has ended or is full. It also fails for a
-// large datagram that is in the queue already, so that repeated requests add no load.
+// large datagram that is in the queue already, so that retransmitted requests add no load.
 func (q *sendQueue) push(offset uint16, data []byte) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -177,8 +177,8 @@ func (q *sendQueue) free(n int) int {
 }
 
 // drain passes the front of the queue to write, which frees the chunks that it is done with. It
-// queues a keepalive for each tick. When the queue ends, it drops the rest. The protocols repeat
-// it.
+// queues a keepalive for each tick. When the queue ends, it drops the rest. The protocols
+// retransmit it.
 func (q *sendQueue) drain(limit int, ticks <-chan time.Time, write func(chunks *net.Buffers)) {
 	var list, rest net.Buffers
 	for q.ctx.Err() == nil {

@@ -80,7 +80,7 @@ const (
 )
 
 // Messages between the base ports of nodes, authenticated with the keys of the key file. Their
-// bodies carry the directory, and are optional; package shard/server defines them.
+// bodies carry the cluster metadata, and are optional; package shard/server defines them.
 const (
 	// KindBootstrap asks another node for the bootstrap number of the cluster. Header.Op is a
 	// nonce. Header.View is 1 if the sender will not draw a number itself.

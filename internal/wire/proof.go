@@ -20,7 +20,7 @@ func ProofStep(wall int64) int64 { return wall / proofStep }
 // only a header with one, a [KindChallenge]. So nobody can make a server send more to somebody
 // else's address than he has sent himself.
 //
-// A proof is a code over IP address, port and time. So servers store nothing about clients.
+// A proof is a MAC over IP address, port and time. So servers store nothing about clients.
 type AddressProofs struct {
 	key Key
 	// The last proof; the next one is usually for the same address.

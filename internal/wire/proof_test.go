@@ -60,7 +60,7 @@ func TestDerivedKeys(t *testing.T) {
 	}
 }
 
-// Each request and each answer takes a proof: one code for those of a datagram.
+// Each request and each answer takes a proof: one MAC for those of a datagram.
 func BenchmarkAddressProofs(b *testing.B) {
 	addrs := []wire.Addr{netip.MustParseAddrPort("10.0.0.1:5000"), netip.MustParseAddrPort("10.0.0.1:5001")}
 	for name, others := range map[string]int{"same": 0, "changing": 1} {

@@ -28,7 +28,7 @@ func QuorumOp(acked []Op, leader ReplicaID, own Op) Op {
 // conflicts then has fewer than f/2 records, so not even a cold start from f records merges it.
 func FastFollowers(n int) int { return 3*MaxFailures(n)/2 + 1 }
 
-// MergeQuorum returns how many of some votes must contain a proposal that may have been decided
-// early. At most floor(f/2) followers have not recorded it. If there are at least f+1 votes, two
-// sets of this size have a voter in common.
+// MergeQuorum returns how many of some votes must contain a proposal that may have been decided on
+// the fast path. At most floor(f/2) followers have not recorded it. If there are at least f+1
+// votes, two sets of this size have a voter in common.
 func MergeQuorum(votes, n int) int { return votes - MaxFailures(n)/2 }

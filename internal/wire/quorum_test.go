@@ -14,7 +14,7 @@ func TestQuorumSizes(t *testing.T) {
 	}
 }
 
-// With the leader, so many followers decide early. If it fails, f+1 votes show that.
+// With the leader, so many followers decide on the fast path. If it fails, f+1 votes show that.
 func TestFastQuorumSizes(t *testing.T) {
 	for _, c := range []struct{ n, followers, merge int }{{1, 1, 1}, {3, 2, 2}, {5, 4, 2}, {7, 5, 3}, {9, 7, 3}} {
 		if f, m := wire.FastFollowers(c.n), wire.MergeQuorum(wire.Majority(c.n), c.n); f != c.followers || m != c.merge {

@@ -11,8 +11,8 @@ import (
 	"github.com/anodekv/anode/internal/printable"
 )
 
-// readPrivate reads a file, and fails if other users can read or change it. The file's shard may
-// read it, because containers and secret stores hand files to a service through a shard of its own.
+// readPrivate reads a file, and fails if other users can read or change it. The file's group may
+// read it, because containers and secret stores hand files to a service through a group of its own.
 // Root may read files of other users.
 func readPrivate(path string) ([]byte, error) {
 	f, err := os.Open(path)

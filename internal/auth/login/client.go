@@ -21,8 +21,9 @@ var (
 	ErrUnknown = errors.New("a node answers, and does not accept the key: it is neither the client key of this cluster nor the credential of one of its users, see `anode user list`")
 )
 
-// Client logs in when a node prompts it to. It has no timer: its owner repeats its own requests,
-// and each answer that asks for a login repeats the login. One goroutine at a time may use it.
+// Client logs in when a node prompts it to. It has no timer: its owner retransmits its own
+// requests, and each answer that asks for a login retries the login. One goroutine at a time may
+// use it.
 type Client struct {
 	env         env.Env
 	key, also   wire.Key
@@ -115,7 +116,7 @@ func (c *Client) Prompt(conn transport.Sender, now time.Time, port wire.Addr, pr
 }
 
 func (h *handshake) send(conn transport.Sender, port wire.Addr) {
-	_ = conn.Send([]transport.Datagram{{Addr: port, Data: h.request}}) // the next prompt repeats it
+	_ = conn.Send([]transport.Datagram{{Addr: port, Data: h.request}}) // the next prompt retries it
 }
 
 func (c *Client) credential(key wire.Key) *Credential {

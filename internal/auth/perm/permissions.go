@@ -1,4 +1,4 @@
-// Package permissions defines user records, and decides what their holders may do. Shards, the base
+// Package perm defines user records, and decides what their holders may do. Shards, the base
 // ports of nodes, the Redis server and the command line share it.
 package perm
 

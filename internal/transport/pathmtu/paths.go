@@ -166,7 +166,7 @@ func (ps *Paths) Release() { ps.joiner.release() }
 // Due returns when to call [Paths.Tick].
 func (ps *Paths) Due() wire.Time { return ps.due }
 
-// Tick repeats the probes that are due.
+// Tick retransmits the probes that are due.
 func (ps *Paths) Tick(now wire.Time) {
 	if now < ps.due {
 		return

@@ -10,7 +10,7 @@ import (
 
 // A piece is a frame. Its header has the number of the datagram in Op, its size in View, the number
 // of its pieces in Chosen, and the index of the piece in Incarnation. All pieces but the last have
-// the same size. If one is lost, the datagram is, and the protocols repeat what it carried.
+// the same size. If one is lost, the datagram is, and the protocols retransmit what it carried.
 const (
 	// MaxCut is the size of the largest datagram that can be cut.
 	MaxCut    = wire.HeaderSize + wire.MaxBody

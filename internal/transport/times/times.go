@@ -11,7 +11,7 @@ const (
 )
 
 // TCP connections. The timeouts are generous: a peer whose connection is closed has to open a new
-// one, and the protocols repeat what was lost.
+// one, and the protocols retransmit what was lost.
 const (
 	// Dial is the time until a connection is open, and Hello until both ends are authenticated.
 	Dial  = 2 * second
@@ -36,7 +36,7 @@ const (
 	Direct = 200 * millisecond
 	// Redial is the pause after an address could not be reached.
 	Redial = 500 * millisecond
-	// Resend is the time until a request by UDP is repeated for the first time.
+	// Resend is the time until a request by UDP is retransmitted for the first time.
 	Resend = 20 * millisecond
 	// Window is how long to wait for the answer to a window of fragments.
 	Window = 500 * millisecond

@@ -23,7 +23,7 @@ const (
 // Sender encrypts the frames for all nodes, or those under one ticket.
 //
 // Invariant: no nonce is used twice under a key. The salt is random and lives only in memory, each
-// salt gives another key, and the counter rises for every frame, also for a repeated one.
+// salt gives another key, and the counter rises for every frame, also for a retransmitted one.
 // If a nonce returned after a restart or with an old disk, GCM would reveal data and allow forgery.
 type Sender struct {
 	keyName
@@ -130,7 +130,7 @@ func (s *Sender) Append(dst []byte, f *wire.Frame, replica wire.Key) []byte {
 }
 
 // digestOf returns what lets [wire.SameContent] recognize a frame that is encrypted again. It is
-// keyed, so a listener learns only that the frame is a repetition.
+// keyed, so a listener learns only that the frame is a retransmission.
 func (s *Sender) digestOf(header, body []byte) uint64 {
 	var b [offChosen + 8]byte
 	copy(b[:offChosen], header)
