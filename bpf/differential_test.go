@@ -534,7 +534,7 @@ func (w *twins) damage(in []byte) []byte {
 	case 5:
 		p[20] |= 0x20 // more fragments
 	case 6:
-		p[98+w.rng.IntN(8)] ^= 1 // the code
+		p[98+w.rng.IntN(8)] ^= 1 // the MAC
 	}
 	return p
 }

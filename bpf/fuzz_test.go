@@ -18,7 +18,7 @@ import (
 const (
 	fuzzHeaders = 1 << iota // lengths and checksums of IP and UDP
 	fuzzLength              // the length that the frame tells
-	fuzzCode                // the frame's code
+	fuzzCode                // the frame's MAC
 	fuzzTCX                 // is no repair: the packet comes through tcx and not through XDP
 )
 

@@ -204,8 +204,8 @@ func (b *besieged) counted(attacked uint64) error {
 	return nil
 }
 
-// memory returns all shared memory except the time of the last acknowledgement, which a repeated
-// acknowledgement changes.
+// memory returns all shared memory except the time of the last acknowledgement, which a
+// retransmitted acknowledgement changes.
 func (b *besieged) memory() (all []byte) {
 	for _, s := range []*Slot{b.follower, b.leader} {
 		control := *s.control

@@ -237,7 +237,7 @@ func (a *Attacker) anotherKind() []byte {
 	case 1:
 		b[4] += 1 + byte(a.rng.IntN(255))
 	case 2:
-		b[6] = 1 + byte(a.rng.IntN(255)) // the code does not cover the flag of the broadcast
+		b[6] = 1 + byte(a.rng.IntN(255)) // the MAC does not cover the flag of the broadcast
 		if wire.Flags(b[6])&^(wire.FlagSilent|wire.FlagEncrypted) == 0 {
 			b[7] = 1 // alone, these flags are valid in an entry
 		}

@@ -188,9 +188,9 @@ static __always_inline long replace(void *ctx, enum hook hook, __u32 length, str
 	return replace_tc(ctx, &s->in, &s->out, length, body, check);
 }
 
-/* Replaces the packet by the reply. To shorten a GSO batch, the kernel first copies it into one block,
- * for which it may lack the memory. The packet is then unchanged, and goes to the process as a
- * duplicate of the stored frame. */
+/* Replaces the packet by the reply. To shorten a GSO batch, the kernel first copies it into one
+ * block, for which it may lack the memory. The packet is then unchanged, and goes to the process as
+ * a duplicate of the stored frame. */
 static __always_inline long send_answer(void *ctx, enum hook hook, __u32 length, struct scratch *s, __u32 body)
 {
 	return replace(ctx, hook, length, s, body, udp_checksum(&s->out, body, 0));

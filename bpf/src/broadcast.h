@@ -31,7 +31,7 @@ struct heading {
 	__be32 addr;
 	__be16 port;
 	__u16 more; /* as in struct packet */
-	/* The checksum field of a GSO batch has only the sum of the pseudo header, until the GSO batch is cut.
+	/* The checksum field of a GSO batch has only the sum of the pseudo header, until it is cut.
 	 * Without checksum offload, bpf_l4_csum_replace() takes it for a complete checksum and spoils
 	 * it. So the sum is kept here, and stored last. */
 	__u16 gso_batch, pseudo;

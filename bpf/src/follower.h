@@ -154,8 +154,8 @@ static __always_inline enum reason confirm(void *ctx, enum hook hook, __u32 leng
 	return send_answer(ctx, hook, length, s, 0) ? REASON_UNANSWERED : REASON_READ_INDEX;
 }
 
-/* Reports whether an Accept tests the replies to GSO batches, see shard/replica/offload_gso_batches.go. It
- * stores nothing, and is answered like a read-index probe, with a nonce that no read has. */
+/* Reports whether an Accept tests the replies to GSO batches, see package shard/replica. It stores
+ * nothing, and is answered like a read-index probe, with a nonce that no read has. */
 static __always_inline int is_test(enum hook hook, const struct scratch *s)
 {
 	return joined(hook, s) && s->in.frame.op == 0 && s->in.frame.chosen >> 63;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR BSD-2-Clause */
-/* The frame header of package internal/wire: 64 bytes, little-endian, naturally aligned. A test in Go
- * encodes a frame and reads it through this struct. */
+/* The frame header of package internal/wire: 64 bytes, little-endian, naturally aligned. A test in
+ * Go encodes a frame and reads it through this struct. */
 #pragma once
 
 #include <linux/types.h>
@@ -37,7 +37,7 @@ enum kind {
 #define CLIENT_SENDER 0xffff /* the sender in the frames of clients */
 
 #define FLAG_BROADCAST 1
-#define FLAG_HASHED    2 /* the MAC covers a hash of the body; only in clear, and above MAX_ENTRY */
+#define FLAG_HASHED    2 /* the MAC covers a hash of the body; only in plaintext, and above MAX_ENTRY */
 #define FLAG_SILENT    4 /* in an Accept: the acknowledgement of a later entry covers this one */
 #define FLAG_ENCRYPTED 8 /* the body is encrypted, and the MAC covers the ciphertext */
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR BSD-2-Clause */
-/* GSO batches. A frame that exceeds a packet is sent in pieces, each behind a header of its own; package
- * internal/transport/pathmtu has their layout. At a tc hook, all pieces can be in one buffer: before
- * the device cuts it (GSO), or after the system has joined the packets (GRO). */
+/* GSO batches. A frame that exceeds a packet is sent in pieces, each behind a header of its own;
+ * package internal/transport/pathmtu has their layout. At a tc hook, all pieces can be in one
+ * buffer: before the device cuts it (GSO), or after the system has joined the packets (GRO). */
 #pragma once
 
 #include "packet.h"

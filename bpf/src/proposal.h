@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR BSD-2-Clause */
-/* The follower: records proposals of clients, and says so. A transaction is decided early if enough
- * followers have recorded it, see package paxos/ir. Two proposals with a common cell may conflict,
- * and a follower must not record both.
+/* The follower: records proposals of clients, and says so. A transaction is decided on the fast
+ * path if enough followers have recorded it, see package paxos/ir. Two proposals with a common cell
+ * may conflict, and a follower must not record both.
  *
  * A proposal is handled in the same order as an entry:
  *
@@ -69,7 +69,7 @@ static __always_inline enum reason record(struct control *control, struct record
 #define FOR_NOTES 1 /* the purpose of a note key, as in package internal/wire/seal */
 
 /* Finds the key of the proposal and of its reply. Cells are keyed by the master, so those of other
- * masters, and those in clear, would not show a conflict. Such proposals have no valid MAC here. */
+ * masters, and those in plaintext, would not show a conflict. They have no valid MAC here. */
 static __always_inline enum reason find_key(const struct ticket *ticket, const struct client_keys *keys, int encrypted,
 					    struct key *key)
 {

@@ -99,8 +99,8 @@ struct key {
 	__u64 k[2];
 };
 
-/* Replaces a key by the one for two numbers, as package internal/wire/seal does: each half is the hash of
- * both numbers and a byte with its index. */
+/* Replaces a key by the one for two numbers, as package internal/wire/seal does: each half is the
+ * hash of both numbers and a byte with its index. */
 __noinline int derive(struct key *key, __u64 a, __u64 b)
 {
 	struct sip first, second;
