@@ -15,8 +15,8 @@ import (
 //
 // A burst grows by twice as much as the leader has logged since the previous one. Otherwise a
 // replica would never catch up if the leader logs more than a burst in a round trip: if it is far
-// away, or if the machines are so busy that each turn takes long. Invariant: the extra parts of all
-// bursts to a replica are together at most twice what the leader has logged.
+// away, or if the machines are so busy that each iteration takes long. Invariant: the extra parts
+// of all bursts to a replica are together at most twice what the leader has logged.
 //
 // The bursts of a copy also grow while they arrive in time, see [stride].
 
@@ -88,7 +88,7 @@ func (p *progress) arriving(now Time) bool { return now < p.arriveBy }
 
 // expect records that a new entry is on its way to a follower. Only the first ones that it lacks
 // count, because they arrive in order. Otherwise the wait would grow for ever under a load above
-// paceBytes, and a lost entry would not be repeated.
+// paceBytes, and a lost entry would not be retransmitted.
 func (p *progress) expect(now Time, op Op, bytes int) {
 	if bytes <= instantBytes {
 		return
@@ -253,8 +253,8 @@ func (t *tracker) fetchBurst(now Time, r ReplicaID, op Op, log *oplog) (burst []
 // snapshotBurst returns how many bytes answer a request for a part of a snapshot, and whether they
 // are a long burst.
 func (t *tracker) snapshotBurst(now Time, r ReplicaID, f *Fetch, log *oplog) (bytes int, long bool) {
-	// A longer burst would take longer to make than the receiver waits. A repeated request gets the
-	// rest of its burst, so that losses cannot make Skip grow beyond its bound.
+	// A longer burst would take longer to make than the receiver waits. A retransmitted request
+	// gets the rest of its burst, so that losses cannot make Skip grow beyond its bound.
 	size := t.limits.chunkBytes()
 	bytes = size * max(min(t.limits.Burst, burstBytes/size)-f.Skip/size, 1)
 	if p := &t.all[r]; f.At != 0 && f.Skip == 0 && f.Offset >= p.snapshotEnd {

@@ -103,8 +103,8 @@ func burstSizes(t *testing.T) string {
 	return ""
 }
 
-// lateLongBurst delivers a long burst after the short answer to a repeated request. The receiver
-// takes the rest of it, and asks for what follows.
+// lateLongBurst delivers a long burst after the short answer to a retransmitted request. The
+// receiver takes the rest of it, and asks for what follows.
 func lateLongBurst(t *testing.T) string {
 	c, _ := follower(t)
 	receive := func(kind wire.Kind, op Op, body []byte) {

@@ -108,7 +108,7 @@ func (a *auditor) persistedInChange(h *host, p *Promise) bool {
 
 func stepName(from, to int) string { return string(rune('0'+from)) + "->" + string(rune('0'+to)) }
 
-// published checks that a majority has entered a configuration before the directory has it.
+// published checks that a majority has entered a configuration before the metadata has it.
 func (a *auditor) published(h *host, m *Membership) {
 	entries, begun := a.changes.entries[m.Epoch]
 	a.demand(!begun || a.changes.forced[m.Epoch] || len(entries) > len(m.Names)/2 || a.g.withState(m) > len(m.Names)/2,

@@ -16,7 +16,7 @@ import (
 type changer struct {
 	*explorer
 	faultsAre severity
-	gossip    int // two hosts exchange their directories once in this many quanta on average
+	gossip    int // two hosts exchange their metadata once in this many quanta on average
 	fickle    int // the plan changes once in this many quanta on average
 	plans     int
 	healed    bool
@@ -106,7 +106,7 @@ func (e *changer) found() error {
 // up reports whether the node of a host runs, with or without a replica.
 func (e *changer) up(h *host) bool { return e.downTil[h.id] <= e.now && e.paused[h.id] <= e.now }
 
-// advanceNodes lets one quantum pass, in which nodes start replicas and exchange directories.
+// advanceNodes lets one quantum pass, in which nodes start replicas and exchange metadata.
 func (e *changer) advanceNodes() {
 	if e.rng.Intn(e.gossip) == 0 {
 		x, y := e.anyHost(), e.anyHost()

@@ -8,7 +8,7 @@ import (
 )
 
 // Scenarios in which the members change have these commands, too. R is the number of a host.
-// During run, nodes exchange directories and start replicas, and disks write.
+// During run, nodes exchange metadata and start replicas, and disks write.
 //
 //	nodes N [async]           start N hosts, of which 0, 1 and 2 are the members
 //	plan R...                 tell all hosts the wanted members

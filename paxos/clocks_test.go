@@ -42,7 +42,7 @@ func (g *group) stamp(t testing.TB) Duration {
 }
 
 // oneClockIsWrong advances the clock of each member, one after the other. It returns the error in
-// the log's clock, or nothing.
+// the log's hybrid logical clock, or nothing.
 func oneClockIsWrong(t *testing.T, n int) string {
 	g := quietGroup(t, n, DefaultLimits())
 	for _, h := range g.hosts {

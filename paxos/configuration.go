@@ -9,7 +9,7 @@ import (
 )
 
 // configuration is the place of a replica in the changes of members: the members to which it
-// belongs, and those that have followed them. It compares both with the directory and the log. The
+// belongs, and those that have followed them. It compares both with the metadata and the log. The
 // core acts on the answers, in reconfigure.go and enter.go.
 type configuration struct {
 	// It only reads these.
@@ -72,7 +72,7 @@ func (f *configuration) report(out *Ready) {
 // learner reports whether this replica is a member of no configuration.
 func (f *configuration) learner() bool { return f.cfg.Name != "" && f.names == nil }
 
-// wanted reports whether the directory makes this replica a member, now or later.
+// wanted reports whether the metadata makes this replica a member, now or later.
 func (f *configuration) wanted() bool {
 	d, name := f.cfg.Metadata, f.cfg.Name
 	return slices.Contains(d.Members, name) || slices.Contains(d.Next, name) || slices.Contains(d.Wanted, name)
@@ -109,7 +109,7 @@ func (f *configuration) precedes(e Epoch, names []string) bool {
 	return f.formation.Stage != Served && e == published && e.Configuration() > own.Configuration()
 }
 
-// superseded reports whether the directory has a later configuration than this replica's.
+// superseded reports whether the metadata has a later configuration than this replica's.
 func (f *configuration) superseded() bool {
 	return f.cfg.Name != "" && f.cfg.Past.Served && f.precedes(f.cfg.Past.Epoch, f.cfg.Metadata.Members)
 }
@@ -117,7 +117,7 @@ func (f *configuration) superseded() bool {
 // outdated reports whether this replica knows that its configuration has ended.
 func (f *configuration) outdated() bool { return f.later.known() || f.superseded() }
 
-// asksLeader reports whether the directory asks the leader for other members or another leader.
+// asksLeader reports whether the metadata asks the leader for other members or another leader.
 func (f *configuration) asksLeader() bool {
 	d := f.cfg.Metadata
 	return f.cfg.Name != "" && (d.Next != nil || d.Leader != "" && d.Leader != f.cfg.Name)
@@ -151,7 +151,7 @@ func (f *configuration) planned() []string {
 	return d.Next
 }
 
-// joining returns the nodes that the directory adds in the next step.
+// joining returns the nodes that the metadata adds in the next step.
 func (f *configuration) joining() []string {
 	return slices.DeleteFunc(slices.Clone(f.cfg.Metadata.Next), func(name string) bool { return slices.Contains(f.names, name) })
 }
@@ -199,8 +199,8 @@ func (f *configuration) noteChosen(now Time, r *reconfigure) {
 	f.later = laterConfiguration{r.Names, next, r.Vector, now}
 }
 
-// preferredLeader returns a list of the member to which the directory wants this leader to hand
-// over, or nil.
+// preferredLeader returns a list of the member to which the metadata wants this leader to transfer
+// the leadership, or nil.
 func (f *configuration) preferredLeader(ledFor Duration) []string {
 	d := f.cfg.Metadata
 	if d.Leader == f.cfg.Name || !slices.Contains(f.names, d.Leader) || d.Next != nil && !slices.Contains(d.Next, d.Leader) ||

@@ -27,11 +27,11 @@ import (
 // quorum before that. So only replicas that hold the source's copy can choose an op, and every
 // majority of votes contains one of them.
 //
-// Transactions that were decided early may be in no log, see proposals.go. So every replica keeps
-// the proposals that it has recorded beside its copy. While the group forms, the others send them
-// to the source, which merges them into its copy if a majority has copies. They cannot follow as
-// entries of the old log: a lost entry may have had their number, and clients may have read what it
-// wrote.
+// Transactions that were decided on the fast path may be in no log, see proposals.go. So every
+// replica keeps the proposals that it has recorded beside its copy. While the group forms, the
+// others send them to the source, which merges them into its copy if a majority has copies. They
+// cannot follow as entries of the old log: a lost entry may have had their number, and clients may
+// have read what it wrote.
 //
 // A copy lives in memory. If the source restarts before the others have its copy, the group is lost
 // again, and the next decision chooses among the remaining copies.
@@ -215,10 +215,10 @@ func (all *copies) overtaken(r ReplicaID, v View) bool {
 	})
 }
 
-// merge returns the proposals that may have been decided early in the view of this replica's copy,
-// with which an epoch begins. The leader of that view has no vote: it has recorded nothing,
-// and its log may lack what its disk had not written. If a transaction was on the disks of all that
-// had recorded it, at most floor(f/2) of the other copies lack it.
+// merge returns the proposals that may have been decided on the fast path in the view of this
+// replica's copy, with which an epoch begins. The leader of that view has no vote: it has recorded
+// nothing, and its log may lack what its disk had not written. If a transaction was on the disks of
+// all that had recorded it, at most floor(f/2) of the other copies lack it.
 //
 // If f is even, f replicas are missing, and that leader is not among them, then two proposals that
 // conflict can both have enough votes. Neither was decided then, see [wire.FastFollowers]. Both are

@@ -107,8 +107,8 @@ func (d *distant) every(interval int) func(int) {
 	}
 }
 
-// resent waits until all replicas have the log, and returns how many Accepts were repetitions since
-// the last call.
+// resent waits until all replicas have the log, and returns how many Accepts were retransmissions
+// since the last call.
 func (d *distant) resent() int {
 	d.until("all have the log", nil, d.inView)
 	n := d.sent[wire.KindAccept] - 2*d.commands
@@ -290,8 +290,8 @@ func TestOneViewChangeReplacesADistantLeader(t *testing.T) {
 	})
 }
 
-// A follower that has lost its state copies a log, or a snapshot. It repeats requests only until it
-// has seen that the answers were slow.
+// A follower that has lost its state copies a log, or a snapshot. It retransmits requests only
+// until it has seen that the answers were slow.
 func TestADistantReplicaCopiesEachPartOnce(t *testing.T) {
 	for kind, keep := range map[wire.Kind]int{wire.KindEntries: 1 << 10, wire.KindSnapshot: 4} {
 		parts := func(roundTrip int) int {

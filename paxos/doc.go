@@ -98,7 +98,7 @@
 //	reconfigure.go, handover.go     the end of a configuration, and of a leader's term
 //	learner.go, enter.go            the way into the next configuration, and out of the group
 //	rescue.go                       a copy of a lost group on a node that is no member
-//	metadata.go, waits.go          what the owner tells, and is told, about changes of members
+//	metadata.go, waits.go           what the owner tells, and is told, about changes of members
 //	tail.go                         ownership of the end of the log, shared with the offload
 //	level.go                        versions of what log entries mean
 //

@@ -6,7 +6,7 @@ import (
 	"github.com/anodekv/anode/paxos/times"
 )
 
-// What a replica does when it learns of a later configuration, from a notice or from the directory.
+// What a replica does when it learns of a later configuration, from a notice or from the metadata.
 //
 //	its disk is named           it gets the log up to the change onto its disk, and enters
 //	its node is, with another   it joins at once as a new disk, and keeps its chosen log as a copy

@@ -70,7 +70,7 @@ type host struct {
 	// wrong is how far its wall clock is ahead.
 	wrong   Duration
 	archive *testArchive // or nil
-	entries entries      // the directory of a named host
+	entries entries      // the metadata of a named host
 }
 
 // packet is a frame for one replica.

@@ -7,8 +7,8 @@ import "github.com/anodekv/anode/paxos/fitness"
 // when the next term has begun: at this replica after a change of members, and otherwise with a
 // refusal that names the next leader.
 //
-// A hand-over is an ordinary view change, to the next view that the successor leads. It waits for
-// no timeout, and for no lease.
+// A leadership transfer is an ordinary view change, to the next view that the successor leads. It
+// waits for no timeout, and for no lease.
 
 // pause is the time for which [Role.Pausing] is set. The zero pause is none.
 type pause struct {
@@ -55,9 +55,10 @@ func (ch *change) resignation(m *members, lastNormal View) View {
 	return 0
 }
 
-// noteResignation notes that the leader of this replica's last view hands over. It has stopped to
-// use its leases, and those of earlier leaders had ended before it was elected. So this replica may
-// vote at once. The successor has its state, whatever this replica has last heard from it.
+// noteResignation notes that the leader of this replica's last view transfers the leadership. It
+// has stopped to use its leases, and those of earlier leaders had ended before it was elected. So
+// this replica may vote at once. The successor has its state, whatever this replica has last heard
+// from it.
 func (c *Core) noteResignation(m *Message, s *Suspect) {
 	if s.Resigned == c.lastNormal+1 && m.View > c.lastNormal && m.Sender == c.members.leader(c.lastNormal) && c.status.hasState() {
 		if c.members.leads(m.View) && !c.change.resigned { // clients may come before it serves

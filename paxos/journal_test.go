@@ -34,7 +34,7 @@ type written struct {
 // lossWindow is how old records may be that are not on disk.
 const lossWindow = 20 * wire.Millisecond
 
-// reportLag tells a replica whether its disk lags, as at the beginning of each turn.
+// reportLag tells a replica whether its disk lags, as at the beginning of each iteration.
 func (g *group) reportLag(h *host) {
 	if g.durability != journaled {
 		return

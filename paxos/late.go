@@ -6,7 +6,7 @@ import "github.com/anodekv/anode/paxos/times"
 // request that was overtaken seems to need a snapshot. The replica would take it, and begin again.
 //
 // Overtaking is usual: an offload acknowledges entries before its process has seen them, and a
-// request is repeated when its answer is slow.
+// request is retransmitted when its answer is slow.
 
 // copyMark is the furthest op that a replica has reported in a log transfer, and when it last did.
 type copyMark struct {

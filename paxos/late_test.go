@@ -56,7 +56,8 @@ func lateCopies(kind wire.Kind, c catchUpCase) func(*testing.T) string {
 	return func(t *testing.T) string {
 		u := newCatchingUp(t, c)
 		u.drop = func(p packet) bool {
-			// In a long snapshot, only the last requests are repeated: each one costs a burst.
+			// In a long snapshot, only the last requests are delivered again: each one costs a
+			// burst.
 			if p.from == 2 && p.frame.Kind == kind && (kind == wire.KindGap || u.nearlyReceived()) {
 				u.repeat(p, 20)
 				u.repeat(p, 150)

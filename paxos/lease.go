@@ -18,9 +18,9 @@ import (
 // be elected.
 //
 // A lease must not be counted from the arrival of an answer, which may have been delayed; nor from
-// the repetition of a message, because the answer may be to the first one; nor by ticks, which stop
-// while a process is paused. The clock is the boot-time clock (CLOCK_BOOTTIME), which continues
-// while a machine sleeps and is never set.
+// the retransmission of a message, because the answer may be to the first one; nor by ticks, which
+// stop while a process is paused. The clock is the boot-time clock (CLOCK_BOOTTIME), which
+// continues while a machine sleeps and is never set.
 //
 // A replica may have granted a lease just before it crashed. So after a start it does not vote for
 // the length of a lease. Echoes carry the lease length of the follower's current incarnation. So

@@ -10,7 +10,7 @@ import (
 // [Message.From] and [Envelope.Node].
 const Guest ReplicaID = 0xFFFD
 
-// Metadata is what the node of a replica knows about the group. Logs decide, and the directory
+// Metadata is what the node of a replica knows about the group. Logs decide, and the metadata
 // only reports: it may be behind the replica, or ahead of it. The core does not modify the lists,
 // and neither may its owner.
 type Metadata struct {
@@ -44,7 +44,7 @@ type Membership struct {
 	Names []string
 	Self  ReplicaID
 	// Publish: the configuration has begun, with a majority of its members. Only then may the
-	// directory have it.
+	// metadata have it.
 	Publish bool
 }
 

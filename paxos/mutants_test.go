@@ -97,7 +97,7 @@ func TestMutantJournals(t *testing.T) {
 	}
 }
 
-// earlyMistakes are rules of early decisions, and the scenarios that fail without them.
+// earlyMistakes are rules of the fast path, and the scenarios that fail without them.
 var earlyMistakes = map[string]string{
 	"merge-left-out": "merge", "merge-whatever-is-noted": "merge_quorum", "notes-whatever-comes": "record_and_settle",
 	"notes-by-number": "record_and_settle", "notes-end-by-number": "record_and_settle", "notes-after-promise": "record_and_settle",

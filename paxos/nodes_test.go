@@ -10,9 +10,9 @@ import (
 )
 
 // A group whose members change runs on named hosts. The name of a host is its number, which need
-// not be that of its replica. Each host has its own directory, which can be far behind.
+// not be that of its replica. Each host has its own metadata, which can be far behind.
 
-// entries is what the directory of a host says about the group.
+// entries is what the metadata of a host says about the group.
 type entries struct {
 	served  bool
 	epoch   Epoch
@@ -23,7 +23,7 @@ type entries struct {
 	leader string
 }
 
-// merge takes the later version of each fact, and reports whether one is new.
+// merge takes the later version of each entry of the metadata, and reports whether one is new.
 func (f *entries) merge(other *entries) (news bool) {
 	if other.served && (!f.served || other.epoch > f.epoch) {
 		f.served, f.epoch, f.members, news = true, other.epoch, other.members, true
@@ -104,7 +104,7 @@ func (g *group) tend(h *host) {
 	}
 }
 
-// inform gives facts to a host, which tells its replica.
+// inform gives metadata to a host, which tells its replica.
 func (g *group) inform(h *host, news *entries) {
 	if h.entries.merge(news) && h.core != nil {
 		h.core.SetMetadata(h.entries.told())

@@ -162,7 +162,7 @@ func (g *guests) doWithout(now Time) bool {
 // lackLog reports whether all other published members answer, and have no log of that
 // configuration.
 //
-// Their notices must be younger than the publication. The directory can overtake them, and a notice
+// Their notices must be younger than the publication. The metadata can overtake them, and a notice
 // from before its sender has entered would make a named disk give up its place. One election
 // timeout is the age of a recent notice, and the other one is for its way.
 func (g *guests) lackLog(now Time) bool {
@@ -300,7 +300,7 @@ func (c *Core) stepNotice(m *Message, n *notice) {
 	c.sendNotice(m.From, &answer)
 }
 
-// offer reports whether a leader may name this replica, or hand over to it.
+// offer reports whether a leader may name this replica, or transfer the leadership to it.
 func (c *Core) offer(to *contact) bool {
 	if c.conf.learner() {
 		ready := c.learnerReady() && c.conf.wanted()

@@ -146,7 +146,7 @@ func accept(g *group, h *host, commands ...string) {
 }
 
 // A client often uses a key again that its last transaction has used. If the entry of that one has
-// arrived, the next one is recorded in the same turn, and takes over the cell.
+// arrived, the next one is recorded in the same iteration, and takes over the cell.
 func TestAProposalTakesOverCells(t *testing.T) {
 	g := newGroup(3, 1, DefaultTiming(), DefaultLimits())
 	g.startFormed()

@@ -118,7 +118,7 @@ func TestCopiesAreNotSentTwiceAtATime(t *testing.T) {
 }
 
 // A follower is always one entry behind, on a fast network. A heartbeat that overtakes the entry
-// causes no copy. But the entry is repeated in time if it is lost.
+// causes no copy. But the entry is retransmitted in time if it is lost.
 func TestTheWaitForLargeEntriesDoesNotAddUp(t *testing.T) {
 	g := quietGroup(t, 3, DefaultLimits())
 	core := g.hosts[0].core

@@ -98,7 +98,7 @@ func (p *pin) sent(now Time, piece *SnapshotPiece, offset, bytes int, t *Timing)
 	}
 	p.extend(now, t)
 	if p.stage != receiving {
-		return // the request was repeated
+		return // the request was retransmitted
 	}
 	if offset > p.received {
 		p.earn(now, offset-p.received, t)

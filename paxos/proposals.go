@@ -9,10 +9,10 @@ import (
 	"github.com/anodekv/anode/paxos/ir"
 )
 
-// Proposals, for early decisions. Package ir describes the idea. A follower records proposals of
+// Proposals, for the fast path. Package ir describes the idea. A follower records proposals of
 // clients while it is in status Normal. What it has recorded is a part of its vote for the next
-// view. The new leader appends what may have been decided early before it opens the view, so that
-// no client sees a state without it.
+// view. The new leader appends what may have been decided on the fast path before it opens the
+// view, so that no client sees a state without it.
 //
 // A recorded proposal is written to the journal, like an entry, before anybody learns of it. So a
 // replica that restarts has the proposals of the last view that it has entered, and no others.

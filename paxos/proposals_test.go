@@ -41,8 +41,8 @@ func proposalOf(command string) ir.Proposal {
 
 func conflict(a, b string) bool { return strings.ContainsAny(keysOf(a), keysOf(b)) }
 
-// earlyCalls are the clients that propose transactions to all replicas of a group. They check early
-// decisions: the log must have a transaction that was decided, and before it only those conflicting
+// earlyCalls are the clients that propose transactions to all replicas of a group. They check the
+// fast path: the log must have a transaction that was decided, and before it only those conflicting
 // ones that were applied when the leader replied.
 type earlyCalls struct {
 	calls map[string]*earlyCall
@@ -179,7 +179,7 @@ func (a *auditor) decide(command string) {
 	a.checkOrder(command)
 }
 
-// checkOrder checks what the log has before a transaction that was decided early.
+// checkOrder checks what the log has before a transaction that was decided on the fast path.
 func (a *auditor) checkOrder(command string) {
 	call, at := a.early.calls[command], slices.Index(a.early.order, command)
 	if call == nil || !call.decided || at < 0 {
@@ -199,8 +199,8 @@ func (a *auditor) choseTransaction(op Op, command string) {
 	}
 }
 
-// keptEarly checks that a replica that begins to serve has applied what was decided early in
-// earlier views.
+// keptEarly checks that a replica that begins to serve has applied what was decided on the fast
+// path in earlier views.
 func (a *auditor) keptEarly(h *host) {
 	for command, call := range a.early.calls {
 		a.demand(!call.decided || call.view >= h.core.State().LastNormal || a.g.hasApplied(h, command),
@@ -219,7 +219,8 @@ func (g *group) remind(h *host) {
 	}
 }
 
-// A transaction is decided early. All processes are killed, and the host of the leader is lost.
+// A transaction is decided on the fast path. All processes are killed, and the host of the leader
+// is lost.
 func TestProposalsSurviveTheProcess(t *testing.T) {
 	if wrong := killedWithProposals(); wrong != "" {
 		t.Error(wrong)

@@ -157,7 +157,8 @@ func (r *receiver) request(now Time, chosen Op, node string, t *Timing) (e Envel
 	return Envelope{To: r.source, Frame: frame(wire.KindFetch, r.view, r.have(), chosen, fetchBody.Append(nil, &f))}, true
 }
 
-// timedOut reports whether the request is to be repeated, and then waits longer for the next one.
+// timedOut reports whether the request is to be retransmitted, and then waits longer for the next
+// one.
 func (r *receiver) timedOut(now Time, t *Timing) bool {
 	if !r.active() || now < r.timer.askAt {
 		return false
@@ -174,7 +175,7 @@ func (r *receiver) progressed(now Time, m *Message, t *Timing) {
 }
 
 // extendBytes is how much a follower in status Normal copies before it appends that to its log. So
-// what it has missed need not fit into its memory, nor into one turn.
+// what it has missed need not fit into its memory, nor into one iteration.
 const extendBytes = 4 << 20
 
 // endOvertaken ends a follower's copy of entries that its log has got meanwhile. The leader may
@@ -194,7 +195,8 @@ func (r *receiver) addEntries(now Time, m *Message, e *Entries, t *Timing) arriv
 	case m.Op > r.have():
 		return outOfOrder
 	}
-	// A long burst can arrive after the answer to a repeated request, which has its first entries.
+	// A long burst can arrive after the answer to a retransmitted request, which has its first
+	// entries.
 	r.bodies = append(r.bodies, e.Bodies[r.have()-m.Op:]...)
 	r.progressed(now, m, t)
 	if r.bytes += len(m.Body); r.purpose == Extend && r.bytes >= extendBytes {
@@ -224,7 +226,7 @@ func (r *receiver) addChunk(now Time, m *Message, b *SnapshotChunk, log *oplog, 
 		*s = snapshotCopy{op: m.Op, source: m.Sender, node: m.From, incarnation: m.Incarnation, size: int64(b.Size), began: now}
 		r.from, r.bodies, r.chosen = log.chosen, nil, log.chosen
 	case m.Op < s.op && !s.done && m.Incarnation > s.incarnation:
-		r.dropSnapshot() // the source has restarted with less, and would repeat this one for ever
+		r.dropSnapshot() // the source has restarted with less, and would retransmit this one for ever
 		return outdated
 	case m.Op != s.op || s.done:
 		return outOfOrder
@@ -232,8 +234,8 @@ func (r *receiver) addChunk(now Time, m *Message, b *SnapshotChunk, log *oplog, 
 		r.dropSnapshot() // the next request is for the beginning
 		return outdated
 	case b.continues(s.offset):
-		// A long burst has arrived after the answer to a repeated request. It counts as the answer
-		// to the latest one.
+		// A long burst has arrived after the answer to a retransmitted request. It counts as the
+		// answer to the latest one.
 		b.Data, b.From = b.Data[s.offset-b.Offset:], s.asked
 	case b.Offset < s.offset:
 		r.timer.answeredTwice(t)
@@ -251,8 +253,8 @@ func (r *receiver) addChunk(now Time, m *Message, b *SnapshotChunk, log *oplog, 
 	}
 	r.progressed(now, m, t)
 	// Only the end of the latest burst that was requested causes another request. Otherwise every
-	// request that was repeated because the network was slow would cause the rest of the snapshot
-	// to be sent once more.
+	// request that was retransmitted because the network was slow would cause the rest of the
+	// snapshot to be sent once more.
 	if b.Left == 0 && !b.Last && b.From == s.asked {
 		return takenLast
 	}
@@ -313,14 +315,14 @@ func (r *receiver) collect(out *Ready) {
 	}
 }
 
-// fetchTimer decides when to repeat a Fetch.
+// fetchTimer decides when to retransmit a Fetch.
 type fetchTimer struct {
 	askAt Time
 	// delay is how long to wait for more of an answer. It grows if no answer arrives, and if one
 	// arrives twice, which shows that the first was only slow.
 	delay Duration
 	// trip is the time from a request to the first part of its answer, and is added to delay until
-	// then. The answer to a repeated request is ambiguous (Karn's rule). It counts only if a
+	// then. The answer to a retransmitted request is ambiguous (Karn's rule). It counts only if a
 	// duplicate follows, which shows that no copy was lost.
 	trip      rtt.Estimate
 	ambiguous Duration // the sample that waits for a duplicate, or 0

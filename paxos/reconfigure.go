@@ -62,8 +62,8 @@ func (c *Core) unready(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), c.isReady)
 }
 
-// leadChange lets a leader change the members, or hand over, as the directory wants it. A degraded
-// leader hands over first.
+// leadChange lets a leader change the members, or transfer the leadership, as the metadata wants
+// it. A degraded leader transfers the leadership first.
 func (c *Core) leadChange() {
 	d := c.cfg.Metadata
 	drained := func() bool {
@@ -140,7 +140,8 @@ func (c *Core) seal(next []string) {
 }
 
 // leadSealed is the work of a leader whose log ends with a change. If its own disk is not named, it
-// hands over to a member whose disk is. Until there is one, it lets the others recover.
+// transfers the leadership to a member whose disk is. Until there is one, it lets the others
+// recover.
 func (c *Core) leadSealed(r *reconfigure) {
 	x := r.Origin.Op
 	if w := &c.lead.disks; w.asked < x {

@@ -146,7 +146,7 @@ func (p *proposals) eachCommand(log *oplog, op Op, do func(ir.ID, []byte)) {
 
 // settleLogged removes the proposals that the log has. Their entries are written to the journal
 // before anybody can learn that the proposals are gone. An ID does not suffice: a user who has
-// copied it would remove a proposal that was decided early.
+// copied it would remove a proposal that was decided on the fast path.
 func (p *proposals) settleLogged(now Time, log *oplog) {
 	if p.record.Len() > 0 && p.identify != nil {
 		p.eachCommand(log, p.compared, func(id ir.ID, command []byte) {
@@ -167,7 +167,7 @@ func (p *proposals) settle(now Time, id ir.ID) {
 }
 
 // take takes the cells of a proposal from the offload. Those that the next Ready would make free
-// stay taken instead. So a proposal can follow one that conflicts within the same turn.
+// stay taken instead. So a proposal can follow one that conflicts within the same iteration.
 func (p *proposals) take(cells []wire.Cell) bool {
 	if p.takeCells == nil {
 		return true

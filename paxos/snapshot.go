@@ -65,8 +65,8 @@ func (c *Core) requestSnapshot(to ReplicaID, purpose Purpose, f *Fetch) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
-	// A receiver repeats its request while a turn takes long. A burst for each copy would make the
-	// next turn longer still.
+	// A receiver retransmits its request while an iteration takes long. A burst for each copy would
+	// make the next iteration longer still.
 	for _, r := range c.out.Snapshots {
 		if r.To == to && r.Purpose == purpose && r.View == c.promised && r.At == f.At && r.Offset == f.Offset {
 			c.ignore(IgnoredDuplicate)

@@ -3,8 +3,8 @@ package paxos
 import "github.com/anodekv/anode/paxos/times"
 
 // Strain. On a busy machine processes wait for the processor, for longer than the election timeout.
-// A new leader would wait just as long, and each change adds synced writes and repeated requests.
-// Two rules keep the leader:
+// A new leader would wait just as long, and each change adds synced writes and retransmitted
+// requests. Two rules keep the leader:
 //
 //   - A replica that has not run blames nobody for that time. It first listens for an election
 //     timeout. The others may have stood still with it, or their messages may be in its queue.

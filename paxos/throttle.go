@@ -73,7 +73,7 @@ func (t *tracker) throttleTime() Duration { return times.ThrottleHeartbeats * t.
 // adjustThrottle starts the throttle when the log has become long because a replica catches up. It
 // ends when all have been in step for some heartbeats. A follower that has just caught up has often
 // dropped one more entry, because its reorder buffer was full. At full speed, the buffer would
-// overflow again before that entry is repeated.
+// overflow again before that entry is retransmitted.
 func (t *tracker) adjustThrottle(now Time, log *oplog) {
 	if t.throttle.pace = t.pace(now, log); t.throttle.pace == 0 {
 		t.throttle.nextPaced = 0

@@ -51,7 +51,7 @@ func (c *Core) fetch() {
 	}
 }
 
-// resendFetch repeats the request if no answer has arrived in time.
+// resendFetch retransmits the request if no answer has arrived in time.
 func (c *Core) resendFetch() {
 	if c.xfer.timedOut(c.now, &c.cfg.Timing) {
 		c.fetch()

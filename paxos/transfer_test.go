@@ -36,7 +36,7 @@ func brings(c *Core, op Op) {
 	handlers[wire.KindEntries](c, &Message{Frame: frame(wire.KindEntries, c.promised, op, c.log.chosen, entriesBody.Append(nil, &e))})
 }
 
-// Requests for missing entries are repeated with growing delays of at most 80 ms.
+// Requests for missing entries are retransmitted with growing delays of at most 80 ms.
 func TestCopiesAreAskedForEverLater(t *testing.T) {
 	_, asked := copying(t)
 	if got := asked(400); !slices.Equal(got, []int{10, 30, 70, 150, 230, 310, 390}) {
@@ -54,7 +54,7 @@ func TestProgressRestoresThePatience(t *testing.T) {
 	}
 }
 
-// Duplicates show that the request was repeated too early, and increase the delay.
+// Duplicates show that the request was retransmitted too early, and increase the delay.
 func TestDuplicatesMakeACopyPatient(t *testing.T) {
 	c, asked := copying(t)
 	first := c.xfer.have()
@@ -73,8 +73,8 @@ func TestDuplicatesMakeACopyPatient(t *testing.T) {
 	}
 }
 
-// After a burst that was only slow, the request is repeated, but the rest of the snapshot is sent
-// once.
+// After a burst that was only slow, the request is retransmitted, but the rest of the snapshot is
+// sent once.
 func TestAnOvertakenBurstIsNotContinued(t *testing.T) {
 	if wrong := overtaken(t); wrong != "" {
 		t.Error(wrong)
@@ -126,8 +126,8 @@ func TestACopyCompletedWhileLeavingTheView(t *testing.T) {
 	}
 }
 
-// completedWhileLeaving delivers a view change and a complete snapshot in the same turn. It returns
-// what went wrong.
+// completedWhileLeaving delivers a view change and a complete snapshot in the same iteration. It
+// returns what went wrong.
 func completedWhileLeaving(t *testing.T) string {
 	c, _ := copying(t)
 	view, op := c.promised, c.log.last()+100
@@ -150,7 +150,7 @@ func completedWhileLeaving(t *testing.T) string {
 	return ""
 }
 
-// A burst of large datagrams is short, and a repeated request gets only the rest of its burst.
+// A burst of large datagrams is short, and a retransmitted request gets only the rest of its burst.
 func TestBurstsOfASnapshotAreBounded(t *testing.T) {
 	c, _ := copying(t)
 	c.cfg.Limits.BatchBytes = 60_000

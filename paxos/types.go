@@ -152,11 +152,11 @@ type Config struct {
 	Timing   Timing
 	Limits   Limits
 	// Name is the name of this replica's node. Without it the members never change. With it, Self
-	// and Replicas are ignored: the promise has the members, or else Directory does. A replica that
-	// is not among them is a learner. Directory is a pointer so that Config is comparable.
+	// and Replicas are ignored: the promise has the members, or else Metadata does. A replica that
+	// is not among them is a learner. Metadata is a pointer so that Config is comparable.
 	Name     string
 	Metadata *Metadata
-	// Layout is a digest of the cluster's layout, see shard.Topology; 0 is none. Replicas with
+	// Layout is a digest of the cluster's layout, see topology.Topology; 0 is none. Replicas with
 	// different layouts form no group.
 	Layout uint64
 	// Journal: Ready.Journal has what the log gains. AwaitSync: what was written there counts as
@@ -311,7 +311,7 @@ type Ready struct {
 	Chosen []Entry
 	// Begin, if not 0, is the first op of an epoch that continues from this replica's copy. The
 	// present state is then the state after that op. Before that, Merged is executed on it:
-	// commands that may have been decided early, and that the copy's log may lack.
+	// commands that may have been decided on the fast path, and that the copy's log may lack.
 	Begin  Op
 	Merged [][]byte
 	// Cold: the copy of Begin has every entry that f+1 disks have held, as after a cold start.

@@ -23,8 +23,8 @@ type change struct {
 	// merged are the recorded proposals that the new leader appends to the best log.
 	merged []ir.Merged
 	offer  offer
-	// resigned: the last leader has handed over, see handover.go. callOff: an operator has decided
-	// that a generation begins with this replica's log, see [Core.stranded].
+	// resigned: the last leader has transferred the leadership, see handover.go. callOff: an
+	// operator has decided that a generation begins with this replica's log, see [Core.stranded].
 	resigned, callOff bool
 }
 
@@ -73,9 +73,9 @@ func (ch *change) bestVote(m *members) (from ReplicaID, ok bool) {
 	return from, m.majority(voted)
 }
 
-// merge returns the proposals that may have been decided early in the view of the best log.
-// Voters that were not in this view have recorded none in it. What was decided in earlier views is
-// in the log.
+// merge returns the proposals that may have been decided on the fast path in the view of the best
+// log. Voters that were not in this view have recorded none in it. What was decided in earlier
+// views is in the log.
 func (ch *change) merge(m *members, best View) []ir.Merged {
 	votes, records := 0, []ir.Vote(nil)
 	for _, v := range ch.votes {

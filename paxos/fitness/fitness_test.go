@@ -133,8 +133,8 @@ func (g *group) probe(m *Member) {
 	}
 }
 
-// expect passes time, and panics unless so many hand-overs have happened in all and the leader
-// reports these members.
+// expect passes time, and panics unless so many leadership transfers have happened in all and the
+// leader reports these members.
 func (g *group) expect(seconds float64, handOvers int, reported ...string) {
 	g.pass(seconds)
 	var got []string

@@ -140,7 +140,7 @@ func (j *judge) compare(now wire.Time, m *meter, r wire.ReplicaID) {
 
 func (c *Config) muchWorse(least, most wire.Duration) bool { return least > c.floor()+factor*most }
 
-// learnLoad finds out whether the last hand-over has helped.
+// learnLoad finds out whether the last leadership transfer has helped.
 func (j *judge) learnLoad(self wire.ReplicaID, well bool) {
 	if j.well++; !well {
 		j.well = 0

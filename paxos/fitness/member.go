@@ -3,8 +3,8 @@ package fitness
 import "github.com/anodekv/anode/internal/wire"
 
 const (
-	// A member that hands over is passed over for so many periods, a minute by default. That
-	// doubles when it happens again, up to maxDoublings times.
+	// A member that transfers the leadership is passed over for so many periods, a minute by
+	// default. That doubles when it happens again, up to maxDoublings times.
 	passOver, maxDoublings = 300, 5
 	// reportAfter is for how many periods a member is degraded before an operator is told.
 	reportAfter = 2 * window
@@ -42,8 +42,8 @@ type Member struct {
 	resignation          resignation
 }
 
-// resignation is the last hand-over of this member. A follower has less work and no clients, so it
-// can seem well while the fault lasts.
+// resignation is the last leadership transfer of this member. A follower has less work and no
+// clients, so it can seem well while the fault lasts.
 type resignation struct {
 	cause     Cause
 	until     wire.Time
@@ -167,8 +167,8 @@ func (m *Member) Avoids(r wire.ReplicaID) bool {
 // successor can then change with each request of a client.
 func (m *Member) Ails() bool { return m.Leads && m.judge.verdicts[m.Self].Cause != None }
 
-// Successor returns the member to which this leader should hand over. The other disks stand in for
-// a slow one, so that is a reason only if it stops the leader.
+// Successor returns the member to which this leader should transfer the leadership. The other disks
+// stand in for a slow one, so that is a reason only if it stops the leader.
 func (m *Member) Successor(now wire.Time, inStep func(wire.ReplicaID) bool) (wire.ReplicaID, bool) {
 	if m.judge.verdicts[m.Self].Cause == Disk && now >= m.pausedUntil {
 		return 0, false
@@ -176,7 +176,7 @@ func (m *Member) Successor(now wire.Time, inStep func(wire.ReplicaID) bool) (wir
 	return m.judge.successor(&m.meter, inStep)
 }
 
-// Resign records that this leader hands over to its successor.
+// Resign records that this leader transfers the leadership to its successor.
 func (m *Member) Resign(now wire.Time) {
 	r := &m.resignation
 	if now.Sub(r.until) > passOver<<maxDoublings*m.period() {

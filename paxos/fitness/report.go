@@ -40,7 +40,7 @@ type Report struct {
 	Least, Most wire.Duration
 	// Cause is the largest part of Least.
 	Cause Cause
-	// Resigned is why the member has handed over lately.
+	// Resigned is why the member has transferred the leadership lately.
 	Resigned Cause
 	// Complaints counts the clients that get no answer from the leader.
 	Complaints uint16
@@ -67,8 +67,8 @@ func (s Set) Has(r wire.ReplicaID) bool { return s&(1<<r) != 0 }
 type Findings struct {
 	// Survey asks them to probe.
 	Survey bool
-	// Degraded members have a much longer delay than the others, Resigned ones have handed over
-	// lately, and Unheard ones have not answered for a window.
+	// Degraded members have a much longer delay than the others, Resigned ones have transferred the
+	// leadership lately, and Unheard ones have not answered for a window.
 	Degraded, Resigned, Unheard Set
 }
 
@@ -87,7 +87,8 @@ type Verdict struct {
 	Cause Cause
 	// Link means that only its link to the leader is bad.
 	Link bool
-	// Delay is 0 for a member that has handed over, and has not been found degraded as a follower.
+	// Delay is 0 for a member that has transferred the leadership, and has not been found degraded
+	// as a follower.
 	Delay wire.Duration
 	Since wire.Time
 }

@@ -24,19 +24,19 @@ func (v *Vote) timeOf(i int) int64 {
 	return cmp.Or(v.Times[i], Undated)
 }
 
-// Merged is a command that may have been decided early.
+// Merged is a command that may have been decided on the fast path.
 type Merged struct {
 	Command []byte
-	// Time is when enough voters had recorded it. If it was decided early, that is during the call
-	// of its client, because as many voters were in the fast quorum. At least two voters count, so
-	// one wrong clock cannot make it earlier.
+	// Time is when enough voters had recorded it. If it was decided on the fast path, that is
+	// during the call of its client, because as many voters were in the fast quorum. At least two
+	// voters count, so one wrong clock cannot make it earlier.
 	Time int64
 }
 
-// Merge returns the commands that may have been decided early, in the order of their times, by the
-// votes for a new leader of a group of n replicas. There must be at least f+1 votes, or f without
-// the leader of the best log's view. Each element of records has what one voter has recorded in
-// this view. Voters that were not in it have no element, but count as votes.
+// Merge returns the commands that may have been decided on the fast path, in the order of their
+// times, by the votes for a new leader of a group of n replicas. There must be at least f+1 votes,
+// or f without the leader of the best log's view. Each element of records has what one voter has
+// recorded in this view. Voters that were not in it have no element, but count as votes.
 //
 // Commands are compared byte by byte. Somebody else may have used the ID of a transaction for
 // another command.

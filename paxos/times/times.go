@@ -63,8 +63,8 @@ const (
 	// which it hears no more. All of its disks may be lost, and an operator must be able to decide
 	// then.
 	LaterElections = 10
-	// SettleElections is for how many election timeouts a leader stays before it hands over to a
-	// preferred one. The directories of two nodes can differ for a moment.
+	// SettleElections is for how many election timeouts a leader stays before it transfers the
+	// leadership to a preferred one. The metadata of two nodes can differ for a moment.
 	SettleElections = 2
 	// SnapshotElections is for how many election timeouts a learner with a part of a snapshot waits
 	// for its source.
@@ -109,8 +109,8 @@ const (
 	// BrakeGrace is how long writers wait for the copy of a snapshot that has used up its memory
 	// budget. They also wait for as long as its bytes take at LeastSpeed.
 	BrakeGrace = 2 * wire.Second
-	// SnapshotIdle is how long a snapshot is held after the last request for it. Receivers repeat
-	// requests much faster than that.
+	// SnapshotIdle is how long a snapshot is held after the last request for it. Receivers
+	// retransmit requests much faster than that.
 	SnapshotIdle = 2 * wire.Second
 	// ChunksIdle is how long the buffer for bursts keeps its memory after its last use.
 	ChunksIdle = wire.Second
@@ -148,8 +148,8 @@ const (
 	// next one follows ProofAgain after the answer.
 	ProofEvery = 200 * wire.Millisecond
 	ProofAgain = 10 * wire.Millisecond
-	// ProofSlack is how long a regular round waits for a turn that comes anyway. An idle shard has
-	// a heartbeat in this time.
+	// ProofSlack is how long a regular round waits for an iteration that comes anyway. An idle
+	// shard has a heartbeat in this time.
 	ProofSlack = DefaultElection/3 + DefaultHeartbeat
 	// The pause between a follower's trials of an offload that has failed doubles from TrialEvery
 	// to TrialMax, because reads wait during a trial.
