@@ -75,7 +75,7 @@ func (r *TopologyReply) node(name string) (n topology.Node, v NodeVersion, ok bo
 // Merge returns what is known after another reply of the same bootstrap. The members of each shard
 // come from the later epoch, and each address from the higher version. So a node that is behind
 // takes nothing back. A node that the other reply lacks is dropped, unless it is a member or that
-// reply is behind. Shards and facts about slots come from both. A reply of a cluster that was
+// reply is behind. Shards and entries about slots come from both. A reply of a cluster that was
 // bootstrapped with other shards is ignored. Merge changes neither reply.
 func (r *TopologyReply) Merge(other *TopologyReply) TopologyReply {
 	t, o := &r.Topology, &other.Topology

@@ -70,7 +70,7 @@ func TestTopologyBodiesOfEarlierVersions(t *testing.T) {
 	}
 }
 
-// Whichever of two replies comes first, the result has the shards and facts of both.
+// Whichever of two replies comes first, the result has the shards and entries of both.
 func TestMergeOfAddedAndRemovedShards(t *testing.T) {
 	bootstrapped, later := reply("a1 b1", "0a", "1b"), reply("a1 c1", "0a", "0", "0c")
 	later.Topology.Map.Version, later.Bootstrapped = topology.ReshardedVersion, 2

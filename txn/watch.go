@@ -74,7 +74,7 @@ func (s *Selection) Covers(key []byte) bool {
 }
 
 // WatchRequest asks a leader for the changes after a stamp. The leader answers when it has some,
-// when it has settled the time Need, or after [WatchWait].
+// when it has resolved the timestamp Need, or after [WatchWait].
 type WatchRequest struct {
 	// Nonce identifies the request. The reply echoes it.
 	Nonce uint64

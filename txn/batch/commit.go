@@ -10,7 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Merged transactions. The commits of a turn that have the same participants become one
+// Merged transactions. The commits of an iteration that have the same participants become one
 // transaction, whose parts they are. All their callers wait during the whole commit, and no two
 // have a key in common, unless both only add to it. So the order of the parts is serial, and fits
 // real time.
@@ -33,7 +33,7 @@ const (
 	withdrawalOverhead          = 25
 )
 
-// merger is the memory for merging the commits of a turn.
+// merger is the memory for merging the commits of an iteration.
 type merger struct {
 	open []*batch
 	// used has the hashes of the keys in open, with their calls. A collision only makes a
@@ -158,8 +158,8 @@ func (c *Coordinator) sendCommits(now wire.Time) {
 	c.commits = calls[:0]
 }
 
-// claimKeys reports whether no other transaction of the turn has a key of this one. Otherwise two
-// increments could be validated against one version.
+// claimKeys reports whether no other transaction of the iteration has a key of this one. Otherwise
+// two increments could be validated against one version.
 func (m *merger) claimKeys(k *call) bool {
 	claim := func(key []byte) bool {
 		hash := xxhash.Sum64(key)
@@ -182,7 +182,7 @@ func (m *merger) claimKeys(k *call) bool {
 	return true
 }
 
-// commitBatch returns a batch of this turn with room for a transaction, and takes the room.
+// commitBatch returns a batch of this iteration with room for a transaction, and takes the room.
 func (c *Coordinator) commitBatch(k *call, limit int) *batch {
 	m, room := &c.merger, c.requestRoom(k)
 	for _, b := range slices.Backward(m.open) {
@@ -281,7 +281,7 @@ func (c *Coordinator) endCommits(b *batch, done *coordinator.Completion) {
 		case coordinator.ResultConflict, coordinator.ResultRejected, coordinator.ResultFailed, coordinator.ResultOverloaded,
 			coordinator.ResultCancelled:
 			c.retry(k, done)
-		case coordinator.ResultMoved: // its caller repeats it
+		case coordinator.ResultMoved: // its caller retries it
 			c.complete(k, done)
 		default: // it may be committed, so nobody is sent again
 			c.complete(k, done)

@@ -2,7 +2,7 @@
 // coordinator, and is pure like it, so the simulator runs the same code as programs do.
 //
 // A busy client would send many small requests, and all replicas keep books about each. So calls
-// of the same turn travel in batches:
+// of the same iteration travel in batches:
 //
 //   - Reads share one request for each shard (read.go).
 //   - Transactions with the same participants are merged into one (commit.go).

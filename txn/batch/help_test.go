@@ -200,7 +200,7 @@ func (p *client) ready() {
 	}
 }
 
-// arrive lets one request arrive, and its answers, without a turn of the client.
+// arrive lets one request arrive, and its answers, without an iteration of the client.
 func (p *client) arrive(i int) {
 	m := p.flying[i]
 	p.flying = slices.Delete(p.flying, i, i+1)
@@ -209,7 +209,7 @@ func (p *client) arrive(i int) {
 	p.cluster.work(m.To.Shard)
 }
 
-// deliver makes turns, and lets the selected requests arrive, until there are no more.
+// deliver runs iterations, and lets the selected requests arrive, until there are no more.
 func (p *client) deliver(selected func(coordinator.Outgoing) bool) {
 	for p.iterate(); slices.ContainsFunc(p.flying, selected); p.iterate() {
 		p.arrive(slices.IndexFunc(p.flying, selected))

@@ -15,7 +15,7 @@ func (p *client) reading(n int) {
 	p.forget()
 }
 
-// A read and a commit each leave in their own turn, however many calls are under way.
+// A read and a commit each leave in their own iteration, however many calls are under way.
 func callsLeaveInTheirTurn() {
 	_, p := start()
 	p.reading(20)

@@ -28,7 +28,7 @@ const (
 
 // reader is the state of shared reads.
 type reader struct {
-	open []*batch // of this turn
+	open []*batch // of this iteration
 	sent []*batch // unanswered, in the order in which they are overdue
 	keys [][]byte // memory for a request
 	// valueBytes is the recent size of a value.
@@ -126,7 +126,7 @@ func (c *Coordinator) sendReads(now wire.Time) {
 	c.reads = calls[:0]
 }
 
-// readBatch returns a batch of this turn with room for one more key, and takes the room.
+// readBatch returns a batch of this iteration with room for one more key, and takes the room.
 func (c *Coordinator) readBatch(g wire.ShardID, linearizable bool, doubts *fastpath.Doubts, bytes int) *batch {
 	r := &c.reader
 	i := slices.IndexFunc(r.open, func(b *batch) bool {

@@ -9,7 +9,7 @@ import (
 	"github.com/anodekv/anode/txn/coordinator/times"
 )
 
-// The reads of one turn take one request for each shard, and each caller gets its own values.
+// The reads of one iteration take one request for each shard, and each caller gets its own values.
 func readsShareRequests() {
 	c, p := start()
 	keys := []string{c.key(0, "a"), c.key(1, "b"), c.key(0, "c"), c.key(1, "d")}

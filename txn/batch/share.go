@@ -59,7 +59,8 @@ type Coordinator struct {
 	calls   serial.Table[call] // incomplete, by token
 	batches map[uint64]*batch  // under way, by token
 	token   uint64             // of the next batch
-	// reads and commits wait for the end of the turn. lone are the calls that will be sent alone.
+	// reads and commits wait for the end of the iteration. lone are the calls that will be sent
+	// alone.
 	reads, commits []*call
 	lone           []*call
 	counters       []*counter
@@ -121,7 +122,7 @@ type call struct {
 type state uint8
 
 const (
-	queued  state = iota // until the end of the turn
+	queued  state = iota // until the end of the iteration
 	lone                 // it will be sent alone
 	batched              // it is a member of batches that were sent
 	alone                // the coordinator has it under its own token
@@ -201,7 +202,7 @@ func (c *Coordinator) newCall(now wire.Time, token uint64) *call {
 	return k
 }
 
-// enqueue lets a call wait for the others of its turn.
+// enqueue lets a call wait for the others of its iteration.
 func (c *Coordinator) enqueue(queue *[]*call, k *call) {
 	k.state, c.due = queued, true
 	*queue = append(*queue, k)
@@ -297,7 +298,7 @@ func (c *Coordinator) NoRoom(now wire.Time, class coordinator.Class, shards []wi
 }
 
 // Tick sends the calls that have arrived, and does what [coordinator.Coordinator.Tick] does. It
-// must follow the messages and calls of each turn, while [Coordinator.HasCalls].
+// must follow the messages and calls of each iteration, while [Coordinator.HasCalls].
 func (c *Coordinator) Tick(now wire.Time) {
 	c.now = now
 	if c.HasCalls() {

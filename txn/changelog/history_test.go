@@ -44,7 +44,7 @@ type modelShard struct {
 	pending [][]txn.Change
 }
 
-// step applies some commits, and returns the settled time.
+// step applies some commits, and returns the resolved timestamp.
 func (s *modelShard) step(r *rand.Rand, id wire.ShardID) txn.Timestamp {
 	for n := r.IntN(40); n > 0 && len(s.pending) > 0; n-- {
 		i := r.IntN(min(len(s.pending), 20))
@@ -188,7 +188,7 @@ func TestLoaderRefusesWrongBlocks(t *testing.T) {
 	}
 }
 
-// A leader reads the history again in each turn for a request that waits.
+// A leader reads the history again in each iteration for a request that waits.
 func TestARequestThatSkipsEverythingDoesNotWait(t *testing.T) {
 	h := New(1 << 20)
 	h.Add(1, &txn.Change{Stamp: txn.StampOf(txn.ID{Client: 1}, 5), Key: []byte("k")})

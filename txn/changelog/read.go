@@ -36,7 +36,7 @@ func (h *History) Read(q *txn.WatchRequest, empty txn.Stamp, settled txn.Timesta
 	}
 	runs := h.collect(&q.Select, from, upTo)
 	reply.Changes = changesOf(runs, &q.Select, uint64(q.Skip))
-	// No client skips everything. If such a request waited, each turn would collect all again.
+	// No client skips everything. If such a request waited, each iteration would collect all again.
 	reply.More = reply.More || len(runs) > 0 && len(reply.Changes) == 0
 	cut(&reply)
 	return reply, true

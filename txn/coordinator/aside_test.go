@@ -235,7 +235,7 @@ func playOutage(t *testing.T, stuck, later []int, packets int) string {
 	o.pass(6 * wire.Second) // so that the commit is no longer among the recent ones
 	o.write("later", 0, 1)
 
-	// The other shards and new transactions reach the shard before the client's repetitions do.
+	// The other shards and new transactions reach the shard before the client's retransmissions do.
 	b.loses = func(p *packet) bool {
 		id, _ := replicated.Identify(replicated.Encode(p.kind, p.body))
 		return p.target.Shard == 2 && (id == first.ID || p.kind == wire.KindCommit || p.kind == wire.KindAbort || p.kind == wire.KindResolve)

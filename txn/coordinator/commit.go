@@ -24,8 +24,8 @@ func (c *Coordinator) CommitScanned(now wire.Time, token uint64, work txn.Work, 
 }
 
 // CommitStamped is [Coordinator.CommitScanned] for a caller that wants the stamp of the commit. The
-// transaction is not decided early, because only the logs know its time. That time is later than
-// every one that this client has seen, or the transaction is rejected with [txn.ReasonClock].
+// transaction does not take the fast path, because only the logs know its time. That time is later
+// than every one that this client has seen, or the transaction is rejected with [txn.ReasonClock].
 func (c *Coordinator) CommitStamped(now wire.Time, token uint64, work txn.Work, scanned []Part) {
 	c.commitParts(now, token, c.splitScanned(&work, scanned), true, 0)
 }
@@ -239,7 +239,8 @@ func (c *Coordinator) encode(t *transaction, early bool) []*request {
 		req.makeRoom(&p.work)
 		req.version, p.scansFromStart = p.version, slices.ContainsFunc(p.work.Ranges, func(r txn.Range) bool { return len(r.Start) == 0 })
 	}
-	// A moment is right at any time, so no clock may make a leader refuse it.
+	// A commit that only takes a timestamp is right at any time, so no clock may make a leader
+	// refuse it.
 	stamped := t.stamped && slices.ContainsFunc(t.participants, func(p participant) bool { return len(p.work.Writes) > 0 })
 	mark := t.seq
 	if c.launched.len() > 0 {
@@ -281,7 +282,7 @@ func (c *Coordinator) encode(t *transaction, early bool) []*request {
 	return requests
 }
 
-// resubmit runs a transaction again, with a new ID, whose only participant has answered that the
+// resubmit retries a transaction, with a new ID, whose only participant has answered that the
 // session does not exist. This happens after an accepted loss, for instance. It does so once, and
 // only if the first attempt certainly had no effect. Otherwise it returns false.
 func (c *Coordinator) resubmit(now wire.Time, p *participant) bool {

@@ -55,8 +55,9 @@ type Config struct {
 	ProposalKeys func() tapir.Keys
 
 	// FinalFirst is how many transactions over several shards, from the first one on, ask for no
-	// provisional votes. Unless one is decided early, its Commits have left when it is reported. So
-	// a short program that ends without waiting for the coordinator leaves no locks behind.
+	// provisional votes. Unless one is decided on the fast path, its Commits have left when it is
+	// reported. So a short program that ends without waiting for the coordinator leaves no locks
+	// behind.
 	FinalFirst int
 
 	// Retry and RetryMax are the same as in [route.Config].

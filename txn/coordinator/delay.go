@@ -21,7 +21,7 @@ import (
 //   - no caller is left, because the program may end then.
 
 // mayDelay reports whether the Commits of a committed transaction may wait. A client that asks for
-// early decisions does not delay them, because a proposal shares its datagram with nothing.
+// the fast path does not delay them, because a proposal shares its datagram with nothing.
 func (c *Coordinator) mayDelay(t *transaction) bool {
 	return !t.urgent && c.callers() > 0 && t.yes == len(t.participants) && t.outcome.Result != 0 && t.participants[0].tally == nil
 }

@@ -6,17 +6,17 @@ import (
 	"github.com/anodekv/anode/txn/tapir"
 )
 
-// Early decisions, see package tapir. A transaction is sent to all replicas of its participants. If
-// all participants have decided, the caller gets its answer before the logs have answered.
-// Everything else depends on the logs alone: the votes, the commit time, the outcome that
+// Commits on the fast path, see package tapir. A transaction is sent to all replicas of its
+// participants. If all participants have decided, the caller gets its answer before the logs have
+// answered. Everything else depends on the logs alone: the votes, the commit time, the outcome that
 // participants learn, and the low-water mark.
 //
 // An early reply bounds the commit time, and the client's next commit comes after that bound. So
 // watches show its commits in order although the clocks of shards differ. A new leader that merges
 // a proposal gives it the time at which followers have recorded it, which is during the call.
 
-// wantsFastPath reports whether a transaction is to be decided early. All participants must be able
-// to.
+// wantsFastPath reports whether a transaction is to take the fast path. All participants must be
+// able to.
 func (c *Coordinator) wantsFastPath(t *transaction) bool {
 	if t.stamped || t.merged || t.rank != 0 || !c.cfg.takesFastPath(&c.paths.commits) {
 		return false
@@ -97,8 +97,8 @@ func (c *Coordinator) onNoted(now wire.Time, from Target, body []byte) {
 	}
 }
 
-// decideOnFastPath reports a transaction as committed if each participant has decided early or has
-// voted yes in its log.
+// decideOnFastPath reports a transaction as committed if each participant has decided on the fast
+// path or has voted yes in its log.
 func (c *Coordinator) decideOnFastPath(now wire.Time, t *transaction) {
 	voted := true
 	for i := range t.participants {

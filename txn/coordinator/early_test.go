@@ -43,7 +43,8 @@ func answerAll(c *Coordinator, seq uint64, status txn.Status) {
 	}
 }
 
-// decide lets the replicas of both shards decide a transaction early, as far as they take part.
+// decide lets the replicas of both shards decide a transaction on the fast path, as far as they
+// take part.
 func decide(c *Coordinator, seq uint64) {
 	t := c.unfinished[seq]
 	for i := range t.participants {
@@ -70,7 +71,8 @@ func sentKinds(r *Ready) (kinds []wire.Kind) {
 	return kinds
 }
 
-// commitsOnFastPath decides a transaction early, and returns what the coordinator did wrong, or "".
+// commitsOnFastPath decides a transaction on the fast path, and returns what the coordinator did
+// wrong, or "".
 func commitsOnFastPath(t *testing.T) string {
 	c, keys := early(t)
 	c.Commit(0, 1, putWork(keys...))
@@ -132,8 +134,8 @@ func TestAProposalIsACopyInFlight(t *testing.T) {
 	}
 }
 
-// A caller that was answered early is not answered again when the shard turns out to have lost its
-// data.
+// A caller that was answered on the fast path is not answered again when the shard turns out to
+// have lost its data.
 func TestALossAfterAFastDecision(t *testing.T) {
 	c, keys := early(t)
 	c.Commit(0, 1, putWork(keys...))

@@ -14,7 +14,8 @@ import (
 // Slots move between shards. An operation uses the layout that is in force when it begins, and each
 // request names the ownership version of its shard. If the layout turns out to be outdated, or has
 // no owner for a key, the operation is suspended: it has no effect, and ends with [ResultMoved]
-// when there is another layout. Meanwhile the coordinator lets its owner ask for the directory.
+// when there is another layout. Meanwhile the coordinator lets its owner ask for the cluster
+// metadata.
 
 // nobody stands for the owner of a key that has none in the layout. It sorts after all shards.
 const nobody = wire.ShardID(math.MaxUint32)
@@ -134,7 +135,8 @@ func (c *Coordinator) addSuspended(token uint64, cause Cause) {
 	c.moves.suspended = append(c.moves.suspended, token)
 }
 
-// await begins to ask for the directory. The pauses stay long if it has just given up waiting.
+// await begins to ask for the cluster metadata. The pauses stay long if it has just given up
+// waiting.
 func (m *moves) await(now wire.Time) {
 	if m.resumeAt != 0 {
 		return

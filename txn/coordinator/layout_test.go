@@ -54,8 +54,8 @@ func (m *mover) answer(g wire.ShardID, id txn.ID, status txn.Status) {
 	m.Step(m.now, Target{Shard: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: id, Status: status, Level: feature.Newest}))
 }
 
-// expect makes a turn. "Read2@9" is a read for shard 2 that names version 9, "ask" a question for
-// the directory, and "1:moved" the result of token 1.
+// expect runs one iteration. "Read2@9" is a read for shard 2 that names version 9, "ask" a question
+// for the cluster metadata, and "1:moved" the result of token 1.
 func (m *mover) expect(want string) Ready {
 	m.Tick(m.now)
 	r := m.Ready()

@@ -57,7 +57,7 @@ func (c *Coordinator) CommitMergedInTurn(now wire.Time, token uint64, works []tx
 	c.proceed(now, t)
 }
 
-// splitMerged returns the union of works by shard, in ascending order of shard, and the numbers of
+// splitMerged returns the union of works by shard, in ascending order, and the numbers of
 // the writes at each. The lists of all shards share one allocation for each type.
 func (c *Coordinator) splitMerged(works []txn.Work) ([]Part, []txn.Parts) {
 	type share struct {

@@ -107,7 +107,7 @@ func forgetsWhoLeft(t *testing.T) string {
 	return ""
 }
 
-// A Submit that meets an expired session usually runs again with a new ID. But the caller that has
+// A Submit that meets an expired session is usually retried with a new ID. But the caller that has
 // left would ask for the old one.
 func runsAgainWithWhoLeft(t *testing.T) string {
 	c, k := merging(t)

@@ -40,7 +40,7 @@ func TestSums(t *testing.T) {
 	}
 }
 
-// An operation that fails is no conflict: to repeat it does not help.
+// An operation that fails is no conflict: to retry it does not help.
 func TestFailedOperation(t *testing.T) {
 	c, keys := early(t)
 	c.Commit(0, 1, addWork(keys[0]))

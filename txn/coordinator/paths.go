@@ -8,7 +8,7 @@ import (
 	"github.com/anodekv/anode/txn/fastpath"
 )
 
-// paths chooses between the short and the slow path. Reads and commits are counted apart, because
+// paths chooses between the fast and the slow path. Reads and commits are counted apart, because
 // commits may also wait for disks.
 type paths struct {
 	reads, commits fastpath.Rule
@@ -23,7 +23,7 @@ func (cfg *Config) takesFastPath(rule *fastpath.Rule) bool {
 }
 
 // countTime records how long the caller of a transaction has waited for the outcome. Older
-// leaders do not say what an early decision saves, so the fastest commit stands for that.
+// leaders do not say what the fast path saves, so the fastest commit stands for that.
 func (w *paths) countTime(now wire.Time, t *transaction) {
 	t.took = now.Sub(t.begun)
 	w.unqueued = t.addUnqueued(now)

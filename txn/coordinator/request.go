@@ -145,7 +145,7 @@ func (c *Coordinator) refusedRequest(from Target, r *txn.Refusal) *request {
 	return nil
 }
 
-// rejected handles a refusal that will not change if the request is repeated.
+// rejected handles a refusal that will not change if the request is retried.
 func (c *Coordinator) rejected(now wire.Time, req *request) {
 	if req.Cause.Reason == txn.ReasonWrongShard {
 		c.refusedVersion(now, req.Shard.ID, req.version)

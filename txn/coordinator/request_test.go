@@ -9,7 +9,7 @@ import (
 )
 
 // A duplicate refusal counts once. Otherwise a transaction that one replica may have applied could
-// run again.
+// be retried.
 func TestARepeatedRefusalCountsOnce(t *testing.T) {
 	if why := runsTwice(single(t, func(*Config) {})); why != "" {
 		t.Error(why)

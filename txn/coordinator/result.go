@@ -23,9 +23,9 @@ type (
 type Ready struct {
 	Done []Completion
 	Send []Outgoing
-	// AskMetadata tells the owner to ask all nodes for the directory: a shard has other members
-	// or slots, or has not answered for a while. It is set only with [Config.Epoch], or after
-	// [Coordinator.SetLayout].
+	// AskMetadata tells the owner to ask all nodes for the cluster metadata: a shard has other
+	// members or slots, or has not answered for a while. It is set only with [Config.Epoch], or
+	// after [Coordinator.SetLayout].
 	AskMetadata bool
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// The scenarios in testdata/scenarios give the answers of the shards. A key is written group/name.
+// The scenarios in testdata/scenarios give the answers of the shards. A key is written shard/name.
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
 		s := newScenario()

@@ -10,7 +10,7 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// A secret that the coordinator has shown to one shard can be repeated at another one, for the same
+// A secret that the coordinator has shown to one shard can be replayed at another one, for the same
 // outcome. It is of no use for the opposite outcome.
 func TestAShownSecretIsGoodForOneOutcome(t *testing.T) {
 	b := newBenchCluster()

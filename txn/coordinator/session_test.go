@@ -10,7 +10,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// End repeats its requests until they are answered, and follows a new leader.
+// End retransmits its requests until they are answered, and follows a new leader.
 func TestCoordinatorEndsItsSessions(t *testing.T) {
 	c := single(t, func(*Config) {})
 	c.Ready()

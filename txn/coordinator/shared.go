@@ -62,7 +62,8 @@ func (c *Coordinator) CauseOfTransaction(id txn.ID) Cause { return c.unfinished[
 
 // MayMerge reports whether work, whose participants are shards, should be merged with others now.
 // All shards must take merged transactions, and have a session, so that it is sent at once. Work
-// that would be decided early stays alone: a merged transaction always waits for the logs.
+// that would be decided on the fast path stays alone: a merged transaction always waits for the
+// logs.
 func (c *Coordinator) MayMerge(now wire.Time, shards []wire.ShardID, work *txn.Work) bool {
 	early := c.cfg.takesFastPath(&c.paths.commits)
 	for _, id := range shards {

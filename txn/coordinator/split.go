@@ -14,7 +14,7 @@ type Part struct {
 	Work  txn.Work
 }
 
-// split splits work by shard, in ascending order of shard. The result is valid until the next call.
+// split splits work by shard, in ascending order. The result is valid until the next call.
 func (c *Coordinator) split(work *txn.Work) []Part {
 	if len(work.Ranges) > 0 {
 		panic("coordinator: the ranges of a transaction must be passed by shard")
@@ -81,8 +81,7 @@ type keyPart struct {
 	slots []int
 }
 
-// splitKeys splits keys by shard, in ascending order of shard. The result is valid until the next
-// call.
+// splitKeys splits keys by shard, in ascending order. The result is valid until the next call.
 func (c *Coordinator) splitKeys(keys [][]byte) []keyPart {
 	c.pool.keyParts = c.pool.keyParts[:0]
 	for slot, key := range keys {

@@ -139,7 +139,7 @@ type transaction struct {
 	// hurried means that a request waits for its locks at some participant. urgent means that
 	// the leaders expect that.
 	hurried, urgent bool
-	// resubmitted means that its first session had expired, and that it runs again in a new one.
+	// resubmitted means that its first session had expired, and that it is retried in a new one.
 	resubmitted bool
 	// cancelled means that the caller is gone. No further participant prepares it.
 	cancelled bool

@@ -22,7 +22,7 @@ func TestOnlyQueuesEndFastDecisionsAndNoNearerShard(t *testing.T) {
 			seq := c.nextSeq - 1
 			if c.unfinished[seq].participants[0].tally != nil {
 				proposed++
-				c.unfinished[seq].took = took / 2 // it was decided early
+				c.unfinished[seq].took = took / 2 // it was decided on the fast path
 			} else {
 				took *= 2
 			}
@@ -59,7 +59,7 @@ func TestTheLeaderTellsQueuesFromDistance(t *testing.T) {
 			now := wire.Time(i) * wire.Time(took)
 			c.Commit(now, 1+i, putWork(keys[0]))
 			reply := txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: c.nextSeq - 1}, Status: txn.StatusCommitted, Early: true, Saves: saves}
-			c.unfinished[reply.ID.Seq].took = took / 2 // as if it was decided early
+			c.unfinished[reply.ID.Seq].took = took / 2 // as if it was decided on the fast path
 			c.Step(now.Add(took), Target{}, wire.KindTxnReply, enc(&reply))
 		}
 		if got := c.Stats().Proposed; got != want {

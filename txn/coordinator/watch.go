@@ -12,12 +12,12 @@ type Watched struct {
 	Replies []watch.Reply
 	// Shards are the participants of [Coordinator.CommitTimestamp] or [Coordinator.CommitStamped].
 	Shards []watch.Shard
-	idle   bool // the requests need no time to be settled
+	idle   bool // the requests need no timestamp to be resolved
 }
 
 // Watch makes one round of a watch, with the result of [watch.Watch.Requests]. It is complete when
-// all shards have answered. If the requests need no time to be settled, it is complete as soon as
-// one shard has something to report.
+// all shards have answered. If the requests need no timestamp to be resolved, it is complete as
+// soon as one shard has something to report.
 func (c *Coordinator) Watch(now wire.Time, token uint64, requests []watch.Request) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(false).callers) {

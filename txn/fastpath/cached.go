@@ -1,8 +1,3 @@
-// Package fastpath has what a leader and its clients say to each other about the reads that the
-// leader's kernel answers, and the client's rule for using them. Package internal/wire/readcache
-// has the frames and the table.
-//
-// The package is pure.
 package fastpath
 
 import (

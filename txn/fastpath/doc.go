@@ -1,4 +1,4 @@
-// Package fastpath has the fast path of reads, and the rule that chooses a way for reads and
+// Package fastpath has the fast path of reads, and the rule that chooses a path for reads and
 // commits.
 //
 // On the slow path, a leader gets a request, asks its followers, and answers. On the fast path, the
@@ -11,7 +11,11 @@
 //
 // A transaction uses the answer at once, and keeps a [Doubt] until its end.
 //
-// A [Span] shows that several confirmed answers were true at one moment. A [Rule] chooses the way.
+// A [Span] shows that several confirmed answers were true at one moment. A [Rule] chooses the path.
+//
+// The leader's kernel can answer reads, too. The package has what a leader and its clients say to
+// each other about these reads ([Offer]), and the client's rule for using them. Package
+// internal/wire/readcache has the frames and the table.
 //
 // The package is pure.
 package fastpath

@@ -126,7 +126,7 @@ func queuesChooseTheSlowPath() string {
 func onlySteadyTimesAreDistance() string {
 	for _, row := range []struct {
 		millis []wire.Duration
-		paths  string // after each read of a new client: short or long
+		paths  string // after each read of a new client: s is the fast path, l the slow one
 	}{
 		{[]wire.Duration{100, 104, 99, 101, 300, 100}, "sllsss"},
 		{[]wire.Duration{100, 100, 100, 130, 100, 100, 100, 130}, "sllllsss"},

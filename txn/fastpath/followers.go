@@ -46,8 +46,8 @@ func (fs *Followers) SetMembers(m *Members) {
 }
 
 // Ask makes a question, and appends its receivers to a list: usually the f fastest followers.
-// enough reports whether f are expected to confirm within a time. Otherwise reads take the long
-// way.
+// enough reports whether f are expected to confirm within a time. Otherwise reads take the slow
+// path.
 func (fs *Followers) Ask(now wire.Time, within wire.Duration, to []wire.ReplicaID) (q wire.Confirmation, _ []wire.ReplicaID, enough bool) {
 	m, all, fit := &fs.members, now >= fs.allAt, 0
 	for r := range m.Size {

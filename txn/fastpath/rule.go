@@ -8,9 +8,9 @@ import (
 	"github.com/anodekv/anode/txn/coordinator/times"
 )
 
-// The choice of the way. The fast path saves one round trip between a leader and its followers.
+// The choice of the path. The fast path saves one round trip between a leader and its followers.
 // Under load the slow path takes fewer messages, because all clients share that round trip. So
-// calls take the fast path while their time is spent on the network, and the long one while it is
+// calls take the fast path while their time is spent on the network, and the slow path while it is
 // spent in queues: of the client, of a host, of the leader, or for a key.
 //
 // The leader measures the round trip without queues, and names it in its answers. A client on a
@@ -25,7 +25,7 @@ const (
 	minQueued, maxQueued = -2, 10
 )
 
-// Rule chooses the way for one kind of calls of one client. It begins with the fast path.
+// Rule chooses the path for one kind of calls of one client. It begins with the fast path.
 type Rule struct {
 	// Trips is after how many round trips a call counts as one that has waited. 0 is the default.
 	Trips int
@@ -45,7 +45,7 @@ func (r *Rule) Fast() bool { return r.queued <= 1 && r.nearby.left == 0 }
 // nothing but queues.
 func isFar(to *rtt.Unqueued) bool { return to.Time() >= times.FarTrip && to.Steady() }
 
-// slack returns by how much calls on the two ways can differ without any queue.
+// slack returns by how much calls on the two paths can differ without any queue.
 func slack(saves wire.Duration) wire.Duration { return 2 * saves }
 
 // limit returns how long a call may take for which the fast path saves some time.

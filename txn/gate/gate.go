@@ -15,7 +15,7 @@ import (
 )
 
 // Gate says whether a restore has closed a shard. The zero value is open. Of two gates a shard
-// keeps the one that supersedes the other, so late and repeated messages do no harm.
+// keeps the one that supersedes the other, so late and retransmitted messages do no harm.
 type Gate struct {
 	// Restore numbers the restores of a cluster. One that is resumed gets a new number.
 	Restore uint64

@@ -14,7 +14,7 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// hotPath is the way of a put through the leader and the state of a follower.
+// hotPath is the path of a put through the leader and the state of a follower.
 type hotPath struct {
 	leader   *one
 	follower *participant.State
@@ -109,7 +109,7 @@ func TestReadsAllocateNothing(t *testing.T) {
 	}
 }
 
-// confirmReads sends reads that arrive in one turn, and confirms them.
+// confirmReads sends reads that arrive in one iteration, and confirms them.
 func (p *hotPath) confirmReads(t testing.TB, request *txn.ReadRequest, reads int) {
 	p.leader.answerPostponed() // resets the limit on answers, as a tick does
 	for range reads {

@@ -20,7 +20,7 @@ func holdsLarge(t *testing.T) (o *one, keys []string) {
 	return o, keys
 }
 
-// answerBytes collects what is answered in one turn, and returns its size.
+// answerBytes collects what is answered in one iteration, and returns its size.
 func (o *one) answerBytes() (bytes int) {
 	o.takeReady()
 	for _, r := range o.replies {
@@ -52,7 +52,7 @@ func TestARepeatedReadIsAnsweredOnce(t *testing.T) {
 	}
 }
 
-// The answers of one turn are bounded, and in the end every read is answered.
+// The answers of one iteration are bounded, and in the end every read is answered.
 func TestTheAnswersOfATurnAreBounded(t *testing.T) {
 	o, keys := holdsLarge(t)
 	const reads, scans = 50, 200

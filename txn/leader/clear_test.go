@@ -7,7 +7,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// A client matches a refusal by ID or nonce, and repeats its request after this one.
+// A client matches a refusal by ID or nonce, and retransmits its request after this one.
 func TestARequestInClearIsRefusedWithTheCause(t *testing.T) {
 	o := newOne(t)
 	o.replies = nil

@@ -10,8 +10,9 @@ import (
 // Linearizable reads. Before the leader answers one, followers must confirm that it still leads: a
 // read-index round. One round serves all reads that arrived before it began.
 
-// maxSearched is the longest queue that is searched for repetitions. Each new read searches all of
-// it, so the cost grows with the square of its length. In a longer one, copies are answered, too.
+// maxSearched is the longest queue that is searched for retransmissions. Each new read searches all
+// of it, so the cost grows with the square of its length. In a longer one, copies are answered,
+// too.
 const maxSearched = 128
 
 // Ticket asks for a read-index round. It stands for the reads that have arrived since the last

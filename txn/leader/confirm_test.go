@@ -126,7 +126,8 @@ func TestAConfirmedReadWaitsForThePreparedWrite(t *testing.T) {
 	}
 }
 
-// A client repeats a read that is not answered in time. The repetitions take no further places.
+// A client retransmits a read that is not answered in time. The retransmissions take no further
+// places.
 func TestRepeatedReadsWaitOnce(t *testing.T) {
 	o := newOne(t)
 	for nonce := range uint64(3) {

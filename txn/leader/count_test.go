@@ -41,8 +41,9 @@ func TestACountIsMadeInSteps(t *testing.T) {
 	}
 }
 
-// The moment of a count is in the log of the new leader. The old one does not know yet that it no
-// longer leads. Its clock cannot reach the moment, because nothing that it proposes is chosen.
+// The timestamp of a count is in the log of the new leader. The old one does not know yet that it
+// no longer leads. Its clock cannot reach the timestamp, because nothing that it proposes is
+// chosen.
 func TestALeaderThatNoLongerLeadsDoesNotCount(t *testing.T) {
 	o := newOne(t)
 	o.logAt(1000, set(1, "k", "one"))

@@ -3,7 +3,7 @@
 // coordinators are silent. Nothing replicated depends on it. On the other replicas it refuses
 // requests and names the leader.
 //
-// # The way of a put
+// # The steps of a put
 //
 //  1. [Leader.RequestFrom] decodes the request. It refuses it, answers it from the applied state,
 //     or adds it to the requests in flight.

@@ -113,7 +113,7 @@ func TestEarlyRepliesBehindASweep(t *testing.T) {
 	}
 }
 
-// A lock is renewed, with an early decision. The entry is lost, and the next leader merges the
+// A lock is renewed, on the fast path. The entry is lost, and the next leader merges the
 // proposal after the lock's time has passed.
 func TestAMergedProposalPrecedesTheSweep(t *testing.T) {
 	o := newExpiring(t)

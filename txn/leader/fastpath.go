@@ -11,8 +11,8 @@ import (
 // The fast path of reads, see package fastpath. The client asks the followers, so the read needs no
 // read-index round. It waits for everything else like any other read.
 
-// crowdReads reads on the fast path within one turn have waited in a queue. The last sample of the
-// round trip may have, too, so the leader takes another one.
+// crowdReads reads on the fast path within one iteration have waited in a queue. The last sample of
+// the round trip may have, too, so the leader takes another one.
 const crowdReads = 4
 
 // fastPath is what a leader tells clients about the fast path.
@@ -23,8 +23,8 @@ type fastPath struct {
 	lease   wire.Time // see [Terms]
 	// rounds and commits are the times of read-index rounds and of the log.
 	rounds, commits rtt.Unqueued
-	// reads counts those on the fast path in this turn. sample means that a round is wanted for its
-	// time alone. The last such round has the ticket sampling, and began at sampledAt.
+	// reads counts those on the fast path in this iteration. sample means that a round is wanted
+	// for its time alone. The last such round has the ticket sampling, and began at sampledAt.
 	reads     int
 	sample    bool
 	sampling  uint64
@@ -72,7 +72,7 @@ func (s *fastPath) terms(r *read) []byte {
 	return s.encoded
 }
 
-// ticket ends a turn, and returns the ticket of its reads, or one for a sample.
+// ticket ends an iteration, and returns the ticket of its reads, or one for a sample.
 func (s *fastPath) ticket(now wire.Time, q *confirmQueue) Ticket {
 	t := q.issueTicket()
 	if t.Number == 0 && s.sample && (s.sampling == 0 || now.Sub(s.sampledAt) > times.SampleLost) {

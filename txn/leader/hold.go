@@ -17,7 +17,7 @@ import (
 
 const (
 	// maxHeld and maxHeldBytes bound the answers that wait for the disks. Further ones are dropped,
-	// and their requests are repeated.
+	// and their requests are retransmitted.
 	maxHeld      = 1 << 16
 	maxHeldBytes = 16 << 20
 )
@@ -103,7 +103,7 @@ func (l *Leader) sendHeld() {
 	}
 }
 
-// explainDelay tells the sender of a repeated request that its answer waits for slow disks.
+// explainDelay tells the sender of a retransmitted request that its answer waits for slow disks.
 // Otherwise the sender would take this leader for dead.
 func (l *Leader) explainDelay(to sender, r *request) {
 	if l.held.areLate(l.now) {

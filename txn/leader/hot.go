@@ -12,7 +12,7 @@ import (
 
 // The leader's part of docs/design/hot-keys.md: last Prepares, and announcements.
 
-// maxUncommitted is how many values of an answer can be marked as tentative.
+// maxUncommitted is how many values of an answer can be marked as uncommitted.
 const maxUncommitted = 64
 
 // useHotKeys tells the concurrency manager whether a new transaction commits last. In a pipelined
@@ -45,8 +45,8 @@ func (r *request) isLast() bool {
 }
 
 // votesProvisionally reports whether the sender of a command gets its status before the disks have
-// it. A vote on an unsure version could meet that of a shard which has aborted the other half. The
-// last vote cannot, because the others were on disk before.
+// it. A vote on a version that is not durable could meet that of a shard which has aborted the
+// other half. The last vote cannot, because the others were on disk before.
 func (r *request) votesProvisionally(shard *duty.Shard, status txn.Status) bool {
 	isVote := status == txn.StatusYes || status == txn.StatusNo
 	switch {

@@ -133,7 +133,8 @@ func (o *hotShard) lastIn(rank uint64) *twopc.Prepare {
 	return m
 }
 
-// values describes the answers to reads since the last call. A tentative value has a question mark.
+// values describes the answers to reads since the last call. An uncommitted value has a question
+// mark.
 func (o *hotShard) values() string {
 	var all []string
 	for _, reply := range o.replies {

@@ -58,8 +58,8 @@ type Config struct {
 	Audit func(perm.Event)
 	// GateChanged, if set, is called when a restore closes or opens the shard. It must not block.
 	GateChanged func()
-	// Metadata, if set, returns the facts on the node's disk. The leader then moves slots as their
-	// plan says, and adds its own facts with Publish, which must not block.
+	// Metadata, if set, returns the cluster metadata on the node's disk. The leader then moves
+	// slots as its plan says, and adds its own entries with Publish, which must not block.
 	Metadata func() *metadata.Metadata
 	Publish  func(update func(*metadata.Metadata) (news bool))
 	// MoveBytes is about the size of a move, by default 256 MiB, or an eighth of a larger shard.

@@ -31,7 +31,7 @@ func someWork(t *rapid.T, s *participant.State) (w txn.Work) {
 	return w
 }
 
-// requests generates the requests of a client. Some are repeated or contradictory.
+// requests generates the requests of a client. Some are retransmitted or contradictory.
 type requests struct {
 	before [][]byte
 	mark   uint64

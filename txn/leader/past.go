@@ -44,7 +44,7 @@ func (l *Leader) firstTimeOfDay() txn.Timestamp {
 }
 
 // advanceClock proposes an entry that moves the clock if a read waits for it. The same entry
-// tells the log which commits are sure.
+// tells the log which commits are durable.
 func (l *Leader) advanceClock(now wire.Time) {
 	at, wanted := l.nextAdvance()
 	if !wanted || now < at {

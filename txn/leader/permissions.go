@@ -17,7 +17,7 @@ import (
 //
 // A deposed leader has old permissions, and may not know. So a user's read waits for a read-index
 // round if the last one is older than [perm.ConfirmedFor], or if the read would be denied: clients
-// do not repeat a denied request.
+// do not retry a denied request.
 
 // user returns the newest record of a credential that the shard or its node has, or nil.
 func (u *users) user(id wire.CredentialID) *perm.Record {

@@ -175,7 +175,7 @@ func (l *Leader) applied(r *request, result *participant.Result) {
 	l.finish(r, result)
 	l.countResult(r, result)
 	l.users.auditResult(r, result)
-	if work := r.work(); work != nil && len(work.Writes) == 0 { // a moment, at which somebody will read
+	if work := r.work(); work != nil && len(work.Writes) == 0 { // a timestamp, at which somebody will read
 		l.keepLast(0)
 	}
 	for _, to := range r.senders {

@@ -31,12 +31,12 @@ type read struct {
 	forUpdate   bool
 	began       wire.Time
 	reservation *concurrency.Turn // or nil
-	pipelined   *concurrency.Turn // in which it takes tentative values, or nil
+	pipelined   *concurrency.Turn // in which it takes uncommitted values, or nil
 	// shared means that the keys belong to several callers, and mayWrite that they are in
 	// transactions.
 	shared, mayWrite bool
 	ownership        wire.Op // see [txn.ReadRequest]
-	// asks means that the client asks the followers, and short that the leader relies on it.
+	// asks means that the client asks the followers, and fast that the leader relies on it.
 	asks, fast bool
 	small      bool // see [txn.ReadRequest]
 	probe      bool // see turn.Probe

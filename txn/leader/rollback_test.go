@@ -191,8 +191,8 @@ func (p *powerCut) cut() {
 }
 
 // settle runs the leaders. They begin one after the other, and some of them are replaced meanwhile.
-// Clients repeat the commits that they have decided. The result says who is not done after some
-// turns.
+// Clients retransmit the commits that they have decided. The result says who is not done after some
+// iterations.
 func (p *powerCut) settle(turns int) (busy string) {
 	for turn := range turns {
 		p.now = p.now.Add(2 * wire.Millisecond)
@@ -285,7 +285,7 @@ func (p *powerCut) judge() string {
 	return ""
 }
 
-// settled is more turns than the leaders need.
+// settled is more iterations than the leaders need.
 const settled = 1500
 
 // playPowerCut returns what is wrong, and the most rounds that a shard needed. In half of the seeds

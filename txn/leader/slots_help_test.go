@@ -19,8 +19,8 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// moving is a cluster of three shards, a, b and c, with one directory. The keys of a test have the
-// hash tag {m}, which moves, or {s}, which stays. Both begin at a.
+// moving is a cluster of three shards, a, b and c, which share their metadata. The keys of a test
+// have the hash tag {m}, which moves, or {s}, which stays. Both begin at a.
 type moving struct {
 	metadata metadata.Metadata
 	a, b, c  *movingShard
@@ -205,7 +205,7 @@ func (s *movingShard) settle() {
 	}
 }
 
-// pass lets time pass, in which each shard has a turn every 2 ms.
+// pass lets time pass, in which each shard has an iteration every 2 ms.
 func (w *moving) pass(d wire.Duration) {
 	for end := w.now.Add(d); w.now < end; {
 		w.now = w.now.Add(2 * wire.Millisecond)

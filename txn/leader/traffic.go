@@ -42,9 +42,9 @@ func (l *Latencies) addCalls(d wire.Duration, calls int) {
 // Traffic counts the requests of clients since the replica started, and the answers.
 type Traffic struct {
 	// Answered counts the requests that were processed, by kind. See [Traffic.Of]. The time is from
-	// the turn of the replica in which a request arrived to the one in which it was answered. A
-	// request that is answered in the same turn takes no time. A merged transaction counts once for
-	// each part, and a shared read once for each key.
+	// the iteration of the replica in which a request arrived to the one in which it was answered.
+	// A request that is answered in the same iteration takes no time. A merged transaction counts
+	// once for each part, and a shared read once for each key.
 	Answered [requestKinds]Latencies `json:"-"`
 	// Refused counts the requests that were not processed, by reason.
 	Refused [txn.Reasons]uint64 `json:"-"`

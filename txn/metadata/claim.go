@@ -15,7 +15,7 @@ type Claim struct {
 	Reclaim bool
 }
 
-// Holder says whether another process answers under a name, at the address in the directory.
+// Holder says whether another process answers under a name, at the address in the metadata.
 type Holder uint8
 
 // What is known of the holder.
@@ -30,7 +30,7 @@ type Verdict uint8
 
 // The verdicts. A process stops at those from NameInUse on.
 const (
-	// NameHeld: the directory names the process. It runs its replicas once that is on its disk.
+	// NameHeld: the metadata names the process. It runs its replicas once that is on its disk.
 	NameHeld Verdict = iota
 	// AskHolder: it has to find out whether the holder answers.
 	AskHolder
@@ -45,8 +45,8 @@ const (
 )
 
 // Take gives the name to a process if it may have it, and reports whether that is news. The process
-// calls it at its start, when it has the facts of other nodes, and whenever it learns a fact. Of
-// two processes that take a name at the same time, one later gets [NameLost].
+// calls it at its start, when it has the entries of other nodes, and whenever it learns an entry.
+// Of two processes that take a name at the same time, one later gets [NameLost].
 func (d *Metadata) Take(c Claim, holder Holder) (v Verdict, news bool) {
 	entry, found := d.Node(c.Self.Name)
 	next := c.Self
@@ -76,7 +76,7 @@ func (d *Metadata) Take(c Claim, holder Holder) (v Verdict, news bool) {
 	return NameHeld, true
 }
 
-// against decides between a process and the one that a fact names.
+// against decides between a process and the one that an entry names.
 //
 // A data directory that was replaced comes back by itself only in the place of its successor, as
 // when a volume was not mounted. Elsewhere it would take the name whenever the successor restarts.

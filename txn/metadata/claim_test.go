@@ -15,7 +15,7 @@ func at(disk uint64, host byte) Node {
 	return Node{Name: "a", Disk: disk, Host: ip.String(), IP: ip, Port: 7000}
 }
 
-// bootstrapped returns a directory in which the data directory 5 is node a, on host 1.
+// bootstrapped returns metadata in which the data directory 5 is node a, on host 1.
 func bootstrapped() Metadata {
 	nodes := []topology.Node{at(0, 1).Node(), {Name: "b", Host: "192.0.2.9", Port: 7000}}
 	d := New(&topology.Topology{Cluster: 1, Map: topology.NewMap(2), Nodes: nodes, Groups: topology.Place(nodes, 2, 1)})

@@ -23,7 +23,7 @@ type Held struct {
 	// Ready: it needs no copy of the state. Copies: it is a learner that is getting one.
 	Ready, Copies bool
 	// Left: the shard no longer needs it. Only the replica can tell: the log may name a disk that
-	// no fact knows of yet, and a former member may have the best copy.
+	// no entry knows of yet, and a former member may have the best copy.
 	Left bool
 }
 
@@ -31,7 +31,7 @@ type Held struct {
 type Action uint8
 
 const (
-	// Run starts the replica from its promise. Without one it starts as the member that the fact
+	// Run starts the replica from its promise. Without one it starts as the member that the entry
 	// about the shard names, with a new disk.
 	Run Action = iota + 1
 	// Learn starts a replica on a node that is no member, and so a learner.
@@ -68,9 +68,9 @@ type spreading struct {
 	until wire.Time
 }
 
-// Duties returns what the node has to do, given the facts on its disk and its replicas. The caller
-// asks again when it has done that, when the facts have changed, every second, and much more often
-// while [Host.Busy].
+// Duties returns what the node has to do, given the metadata on its disk and its replicas. The
+// caller asks again when it has done that, when the metadata has changed, every second, and much
+// more often while [Host.Busy].
 //
 // A node copies one shard at a time. A shard that cannot be copied does not hold up the others.
 func (h *Host) Duties(now wire.Time, d *Metadata, replicas []Held) (duties []Duty) {
@@ -79,7 +79,7 @@ func (h *Host) Duties(now wire.Time, d *Metadata, replicas []Held) (duties []Dut
 	for i := range replicas {
 		r := &replicas[i]
 		if int64(r.Shard) >= int64(len(held)) {
-			continue // the node has lost the fact about an added shard, and will hear it again
+			continue // the node has lost the entry about an added shard, and will hear it again
 		}
 		if held[r.Shard] = r; r.Copies {
 			h.copying[r.Shard] = now.Add(copyPatience)
@@ -123,7 +123,7 @@ func (h *Host) followPlan(now wire.Time, d *Metadata) {
 		}
 	}
 	// After a cancel the wanted members follow the steps that still end. Nodes that kept leaders
-	// from different moments would hand a shard back and forth.
+	// from different moments would transfer a shard's leadership back and forth.
 	if wanted := d.finalMembers(); !slices.EqualFunc(wanted, h.wanted, slices.Equal) {
 		h.wanted, h.leaders = wanted, nil
 	}
@@ -144,7 +144,7 @@ func (h *Host) Leader(now wire.Time, d *Metadata, id wire.ShardID) string {
 	return h.leaders[id]
 }
 
-// Busy reports whether members change or leaders move, so that duties arise without a new fact.
+// Busy reports whether members change or leaders move, so that duties arise without a new entry.
 func (h *Host) Busy(now wire.Time) bool {
 	return slices.ContainsFunc(h.spread, func(s spreading) bool { return !s.begun || now < s.until })
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/anodekv/anode/internal/wire"
 )
 
-// planned returns a directory whose shards have served with the same members, and are to get the
+// planned returns metadata whose shards have served with the same members, and are to get the
 // same wanted ones. Each letter is a name.
 func planned(shards int, members, wanted string) *Metadata {
 	d := &Metadata{}
@@ -34,7 +34,7 @@ func dutiesAreWrong() string {
 		{name: "a", want: []Duty{{0, Run}, {1, Run}}},
 		{name: "d"},
 		{name: "d", held: []Held{{Shard: 1, Stopped: true}}, want: []Duty{{1, Run}}},
-		{name: "d", held: []Held{{Shard: 0, Ready: true}, {Shard: 1}}}, // the directory deletes nothing
+		{name: "d", held: []Held{{Shard: 0, Ready: true}, {Shard: 1}}}, // the metadata deletes nothing
 		{name: "a", held: []Held{{Shard: 0, Left: true}, {Shard: 1}}, want: []Duty{{0, Delete}}},
 		{name: "d", wanted: "abd", want: []Duty{{0, Learn}}},
 		{name: "d", wanted: "abd", held: []Held{{Shard: 1, Copies: true}}},

@@ -12,12 +12,12 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// Node is the fact about one name. Its version is Disks, Disk and Starts, in this order. The node
+// Node is the entry about one name. Its version is Disks, Disk and Starts, in this order. The node
 // itself writes it, except that it is removed or displaced.
 type Node struct {
 	Name string
-	// Disks counts the data directories that have taken the name. While it is 0 the fact comes from
-	// a configuration file: the node has not started yet, or runs an earlier version.
+	// Disks counts the data directories that have taken the name. While it is 0 the entry comes
+	// from a configuration file: the node has not started yet, or runs an earlier version.
 	Disks uint32
 	// Disk is the ID of the data directory that holds the name, or 0.
 	Disk uint64
@@ -34,7 +34,7 @@ type Node struct {
 	// Displaced: another node has got this address, and has written that. The next start of this
 	// node ends it.
 	Displaced bool
-	// Founds: its configuration would have it found a cluster if its data directory were empty.
+	// Founds: its configuration would have it bootstrap a cluster if its data directory were empty.
 	// Nodes that have joined ask it so often that it hears of them before it does.
 	Founds bool
 }
@@ -51,7 +51,7 @@ func (n Node) Node() topology.Node {
 // Addr returns the address of the base port. It is not valid until the node has taken its name.
 func (n Node) Addr() wire.Addr { return netip.AddrPortFrom(n.IP, n.Port) }
 
-// Removal returns the fact that removes the node. It wins over all that its data directory may
+// Removal returns the entry that removes the node. It wins over all that its data directory may
 // still say. An empty one can take the name again.
 func (n Node) Removal() Node {
 	if !n.Removed {
@@ -60,8 +60,8 @@ func (n Node) Removal() Node {
 	return n
 }
 
-// nextDisks returns the count of whatever follows the fact. 1 is for the data directory of the
-// bootstrap, which may not have written its fact yet.
+// nextDisks returns the count of whatever follows the entry. 1 is for the data directory of the
+// bootstrap, which may not have written its entry yet.
 func (n Node) nextDisks() uint32 { return max(n.Disks, 1) + 1 }
 
 // compare orders the versions. The content decides between equal ones, so that all nodes agree.
@@ -80,7 +80,7 @@ func compareBool(a, b bool) int {
 	return -1
 }
 
-// Node returns the fact about a name, which may be a removal.
+// Node returns the entry about a name, which may be a removal.
 func (d *Metadata) Node(name string) (Node, bool) {
 	if i, found := d.findNode(name); found {
 		return d.Nodes[i], true
@@ -92,7 +92,7 @@ func (d *Metadata) findNode(name string) (int, bool) {
 	return slices.BinarySearchFunc(d.Nodes, name, func(n Node, name string) int { return strings.Compare(n.Name, name) })
 }
 
-// AddNode adds a fact, and reports whether it is news.
+// AddNode adds an entry, and reports whether it is news.
 func (d *Metadata) AddNode(n Node) bool {
 	i, found := d.findNode(n.Name)
 	switch {
@@ -106,14 +106,14 @@ func (d *Metadata) AddNode(n Node) bool {
 	return true
 }
 
-// Shard is the fact about one shard. Its version is the epoch. A member writes it.
+// Shard is the entry about one shard. Its version is the epoch. A member writes it.
 type Shard struct {
 	ID    wire.ShardID
 	Epoch wire.Epoch
 	// Served: the shard has served in the epoch.
 	Served bool
 	// Members are the names of the nodes in this epoch, by replica number. Earlier versions lack
-	// them. A fact without them counts only while the shard has the members of its bootstrap.
+	// them. An entry without them counts only while the shard has the members of its bootstrap.
 	Members []string
 }
 
@@ -121,7 +121,7 @@ type Shard struct {
 // counts their changes.
 func (s Shard) bootstrap() bool { return uint16(s.Epoch) == 0 }
 
-// Shard returns the fact about a shard. It is zero if nothing is known.
+// Shard returns the entry about a shard. It is zero if nothing is known.
 func (d *Metadata) Shard(id wire.ShardID) Shard {
 	if i, found := d.findShard(id); found {
 		return d.Shards[i]
@@ -133,7 +133,7 @@ func (d *Metadata) findShard(id wire.ShardID) (int, bool) {
 	return slices.BinarySearchFunc(d.Shards, id, func(s Shard, id wire.ShardID) int { return cmp.Compare(s.ID, id) })
 }
 
-// Live returns the facts about the shards that are not removed.
+// Live returns the entries about the shards that are not removed.
 func (d *Metadata) Live() iter.Seq[Shard] {
 	return func(yield func(Shard) bool) {
 		for _, s := range d.Shards {
@@ -154,7 +154,7 @@ func (d *Metadata) Served() bool {
 //
 // The news that a shard has served may never have left its nodes. So a shard also counts as served
 // unless a member still has the data directory with which the cluster was bootstrapped, or the
-// shard was added. That member would remember it. Of several members whose directories are
+// shard was added. That member would remember it. Of several members whose data directories are
 // replaced, the last one finds none.
 func (d *Metadata) MayHaveServed(id wire.ShardID, disks []uint64) bool {
 	first := d.BootstrapNode
@@ -164,7 +164,7 @@ func (d *Metadata) MayHaveServed(id wire.ShardID, disks []uint64) bool {
 	return d.Shard(id).Served || d.SlotsOf(id).Version != 0 || !slices.ContainsFunc(disks, first)
 }
 
-// AddShard adds a fact, and reports whether it is news.
+// AddShard adds an entry, and reports whether it is news.
 func (d *Metadata) AddShard(s Shard) bool {
 	i, found := d.findShard(s.ID)
 	if len(s.Members) == 0 && (!s.bootstrap() || found && !d.Shards[i].bootstrap()) {

@@ -1,6 +1,6 @@
-// Package metadata holds the facts that the nodes of a cluster tell each other. Of two versions of
-// a fact the higher one wins, so nodes agree in whatever order they hear of them. The package does
-// no I/O.
+// Package metadata holds the cluster metadata: the entries that the nodes of a cluster tell each
+// other. Of two versions of an entry the higher one wins, so nodes agree in whatever order they
+// hear of them. The package does no I/O.
 //
 // The types are encoded as arrays, on disk and in frames. New fields go at the end.
 //
@@ -23,18 +23,18 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// Metadata is the set of facts about one bootstrap of a cluster. The lists inside of a fact never
-// change, so copies share them.
+// Metadata is the set of entries about one bootstrap of a cluster. The lists inside of an entry
+// never change, so copies share them.
 type Metadata struct {
 	// Bootstrap is the bootstrap number, or 0 if it is not known.
 	Bootstrap uint64
 	// Layout is the digest of the layout with which the cluster was bootstrapped. It stays when
 	// members change.
 	Layout uint64
-	// Bootstrap nodes are the IDs of the data directories with which the cluster was bootstrapped,
+	// BootstrapNodes are the IDs of the data directories with which the cluster was bootstrapped,
 	// in ascending order. Any other data directory replaces a lost one, or has joined.
 	BootstrapNodes []uint64
-	// Shards are in ascending order of ID. A directory that is [Metadata.Complete] has all.
+	// Shards are in ascending order of ID. Metadata that is [Metadata.Complete] has all.
 	Shards []Shard
 	// Cluster and Map are those of the bootstrap. Earlier versions lack them, and all that follows.
 	Cluster uint64
@@ -45,11 +45,11 @@ type Metadata struct {
 	// Slots has the shards whose slots have changed, and Added those that came after the bootstrap.
 	Slots slots.Entries
 	Added []Addition
-	// SlotsPlanned: a plan has named slots, so they may have moved even if no fact says so.
+	// SlotsPlanned: a plan has named slots, so they may have moved even if no entry says so.
 	SlotsPlanned bool
 }
 
-// New returns the directory of a cluster that is bootstrapped with a topology. It has no bootstrap
+// New returns the metadata of a cluster that is bootstrapped with a topology. It has no bootstrap
 // number yet, and no name is taken.
 func New(top *topology.Topology) Metadata {
 	d := Metadata{Layout: top.Digest(), Cluster: top.Cluster, Map: top.Map}
@@ -62,7 +62,8 @@ func New(top *topology.Topology) Metadata {
 	return d
 }
 
-// Complete reports whether the directory describes a cluster. That of an earlier version does not.
+// Complete reports whether the metadata describes a cluster. The metadata of an earlier version
+// does not.
 func (d *Metadata) Complete() bool {
 	if d.Cluster == 0 || d.Map.Shards == 0 || int64(len(d.Shards)) != int64(d.Map.Shards)+int64(len(d.Added)) {
 		return false
@@ -124,8 +125,8 @@ func (d *Metadata) AddBootstrapNode(disk uint64) bool {
 	return true
 }
 
-// Merge adds the facts of another directory, and reports whether any is news. It ignores the
-// directory of another bootstrap, and all but the bootstrap nodes of another layout.
+// Merge adds the entries of other metadata, and reports whether any is news. It ignores the
+// metadata of another bootstrap, and all but the bootstrap nodes of another layout.
 func (d *Metadata) Merge(other *Metadata) (news bool) {
 	if other.Bootstrap != d.Bootstrap || d.Bootstrap == 0 {
 		return false
@@ -153,7 +154,7 @@ func (d *Metadata) Merge(other *Metadata) (news bool) {
 	return d.AddPlan(other.Plan) || news
 }
 
-// Supersedes reports whether an empty data directory takes d in place of the directory that it has
+// Supersedes reports whether an empty data directory takes d in place of the metadata that it has
 // made from its configuration: d has another layout, in which a shard has served.
 //
 // A bootstrap node keeps its own. A shard of one replica serves at once, so the file of a single
@@ -162,7 +163,7 @@ func (d *Metadata) Supersedes(configured *Metadata, disk uint64) bool {
 	return d.Bootstrap == configured.Bootstrap && d.Layout != configured.Layout && d.Complete() && d.Served() && !d.BootstrapNode(disk)
 }
 
-// Digest is the same for directories with the same facts. It is never 0. Until a plan names slots,
+// Digest is the same for metadata with the same entries. It is never 0. Until a plan names slots,
 // it is the digest of versions that know nothing of them.
 func (d *Metadata) Digest() uint64 {
 	if p := &d.Plan; !d.SlotsPlanned && !d.Resharded() && len(p.Slots) == 0 {
@@ -172,13 +173,13 @@ func (d *Metadata) Digest() uint64 {
 	return max(1, xxhash.Sum64(fmt.Appendf(nil, "%v", *d))) // an encoding would tell nil from empty
 }
 
-// Earlier returns the facts that a version without facts about nodes knows.
+// Earlier returns the entries that a version without entries about nodes knows.
 func (d *Metadata) Earlier() Metadata {
 	served := slices.DeleteFunc(slices.Clone(d.Shards), func(s Shard) bool { return !s.Served })
 	return Metadata{Bootstrap: d.Bootstrap, Layout: d.Layout, BootstrapNodes: d.BootstrapNodes, Shards: served}
 }
 
-// EarlierDigest is the digest that a version without facts about nodes computes.
+// EarlierDigest is the digest that a version without entries about nodes computes.
 func (d *Metadata) EarlierDigest() uint64 {
 	type entry struct {
 		ID     wire.ShardID

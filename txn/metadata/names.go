@@ -8,7 +8,7 @@ import (
 )
 
 // CheckNew returns an error if a node would bring a name or a zone into the cluster that breaks the
-// rules for the names of users. Those that the directory has stay valid. The zone may be empty.
+// rules for the names of users. Those that the metadata has stay valid. The zone may be empty.
 func (d *Metadata) CheckNew(name, zone string) (err error) {
 	if n, known := d.Node(name); !known || n.Removed {
 		err = perm.CheckSpelling("node", name)

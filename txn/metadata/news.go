@@ -5,7 +5,7 @@ import "github.com/anodekv/anode/internal/wire"
 // News is the body of a question for the bootstrap number, and of its answer. The first versions
 // send none, and ignore it. Later ones know the fields up to Unnumbered.
 //
-// The frames are sealed with the replica key of the key file. Facts count only in the bootstrap
+// The frames are sealed with the replica key of the key file. Entries count only in the bootstrap
 // that they name, and old ones change nothing, so a recorded frame does no harm.
 type News struct {
 	// Disk is the ID of the sender's data directory.
@@ -13,14 +13,14 @@ type News struct {
 	// EarlierDigest is [Metadata.EarlierDigest] of the sender.
 	EarlierDigest uint64
 	// Metadata is whole if the receiver is known to have another digest. Otherwise it has the
-	// bootstrap number, the layout, and the fact about the sender.
+	// bootstrap number, the layout, and the entry about the sender.
 	Metadata Metadata
 	// Unnumbered: the sender has found a promise without a bootstrap number, so the cluster is not
 	// new.
 	Unnumbered bool
 	// Name is the name of the sender. A command has none.
 	Name string
-	// Digest is that of the sender's directory.
+	// Digest is that of the sender's metadata.
 	Digest uint64
 	// Proof is all that an unknown address gets. It asks again, with this in Header.Chosen.
 	Proof wire.Op
@@ -43,6 +43,6 @@ func ReadNews(body []byte) (got News) {
 	return got
 }
 
-// NewsBytes is what a frame with the directory may need beyond the file: for the other fields of
-// [News], and for the facts that the nodes write when they start.
+// NewsBytes is what a frame with the metadata may need beyond the file: for the other fields of
+// [News], and for the entries that the nodes write when they start.
 const NewsBytes = 1024

@@ -8,7 +8,7 @@ import (
 	"github.com/anodekv/anode/txn/slots"
 )
 
-// Addition is the fact that shard 0 has given out the number of a new shard.
+// Addition is the entry that shard 0 has given out the number of a new shard.
 type Addition struct {
 	ID wire.ShardID
 	// Members are the first members, and Disks the IDs of their data directories at that time.
@@ -51,13 +51,13 @@ func (d *Metadata) settleAddition(a Addition) bool {
 	return true
 }
 
-// AddSlots adds facts, and reports whether any is news.
+// AddSlots adds entries, and reports whether any is news.
 func (d *Metadata) AddSlots(entries ...slots.Entry) (news bool) {
 	d.Slots, news = d.Slots.With(entries...)
 	return news
 }
 
-// SlotsOf returns the fact about the slots of a shard.
+// SlotsOf returns the entry about the slots of a shard.
 func (d *Metadata) SlotsOf(id wire.ShardID) slots.Entry { return d.Slots.Of(d.Map, id) }
 
 // SlotLayout returns the owners of all slots.

@@ -13,7 +13,7 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// bootstrappedOn returns the directory of a cluster whose nodes are named a, b, c and so on, with
+// bootstrappedOn returns the metadata of a cluster whose nodes are named a, b, c and so on, with
 // the disks 1, 2, 3.
 func bootstrappedOn(nodes, shards, replicas int) *Metadata {
 	top := topology.Topology{Cluster: 1, Map: topology.NewMap(uint32(shards))}

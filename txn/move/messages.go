@@ -1,5 +1,5 @@
 // Package move has the messages and the replicated state with which hash slots move between shards.
-// Package participant applies the commands, and package leader drives a move. docs/design/slots.md
+// Package participant applies the commands, and package mover drives a move. docs/design/slots.md
 // explains the protocol. The package does no I/O.
 //
 // The types are encoded as arrays, in logs, snapshots and frames. New fields go at the end.

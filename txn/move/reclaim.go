@@ -44,7 +44,7 @@ func (all Claims) taken(source *Claim) bool {
 }
 
 // Decide returns the slots of an unsure shard. No shard with a lower number may be unsure. last
-// returns the latest fact about a shard that the directory has.
+// returns the latest entry about a shard that the metadata has.
 func (all Claims) Decide(self wire.ShardID, last func(wire.ShardID) slots.Entry) Own {
 	own := Own{Slots: slots.All()}
 	var unsure []*Claim
@@ -74,7 +74,7 @@ func (all Claims) Decide(self wire.ShardID, last func(wire.ShardID) slots.Entry)
 }
 
 // share divides free slots among unsure shards, and returns the part of one. A slot goes to the
-// copy that had it last, or else where the directory has it. The shard that decides last gets the
+// copy that had it last, or else where the metadata has it. The shard that decides last gets the
 // rest.
 func share(free slots.Set, self wire.ShardID, unsure []*Claim, last func(wire.ShardID) slots.Entry) (own slots.Set) {
 	type wish struct {

@@ -57,9 +57,9 @@ func (s *State) follow(seen txn.Timestamp) txn.Timestamp {
 	return s.clock
 }
 
-// Settled returns the time up to which all changes of the shard are applied. Later commands get
-// times after the clock, and a prepared transaction cannot commit before its vote. It looks at all
-// prepared transactions.
+// Settled returns the resolved timestamp: the time up to which all changes of the shard are
+// applied. Later commands get times after the clock, and a prepared transaction cannot commit
+// before its vote. It looks at all prepared transactions.
 func (r *Reader) Settled() txn.Timestamp {
 	settled := r.clock
 	for id, work := range r.locks.All() {

@@ -60,7 +60,7 @@ func TestOperations(t *testing.T) {
 	o.checkSums()
 }
 
-// A repeated request gets the first result. It does not add again.
+// A retransmitted request gets the first result. It does not add again.
 func TestTheRecordKeepsTheSum(t *testing.T) {
 	if repeatedSumDiffers(t) {
 		t.Error("another sum than the first time")

@@ -16,8 +16,9 @@ import (
 //     before the generation are not valid any more, because the key may have been written and
 //     deleted in the lost end.
 //   - Sessions end, but their records above the client's low-water mark remain. They answer
-//     repeated requests. Without a record a repeated request is not executed, because it names a
-//     session that is closed: it may have been answered in the lost end. Clients open new sessions.
+//     retransmitted requests. Without a record a retransmitted request is not executed, because it
+//     names a session that is closed: it may have been answered in the lost end. Clients open new
+//     sessions.
 //   - Prepared transactions remain prepared. Transaction recovery settles them with what the other
 //     participants know or, if all have voted yes, as a commit. A yes that was still withdrawable
 //     counts as lost, see [twopc.Doubtful].
@@ -47,9 +48,9 @@ func (s *State) RestoreEmpty(generation wire.Generation) {
 // RestoreCopy makes this state the first one of a generation, after op. The other replicas get a
 // snapshot of it.
 //
-// It first executes merged, transactions that may have been decided early and that are in no log.
-// They belong to the old generation, whose sessions they name. But their versions get the number of
-// op, because the lost end may have had the next ones.
+// It first executes merged, transactions that may have been decided on the fast path and that are
+// in no log. They belong to the old generation, whose sessions they name. But their versions get
+// the number of op, because the lost end may have had the next ones.
 //
 // A merged transaction that fails leaves no record, unless the copy had its no. It may have
 // succeeded in the lost end, and have committed at other shards. A no would make further

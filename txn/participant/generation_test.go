@@ -214,8 +214,9 @@ func TestAnEndingDoesNotChange(t *testing.T) {
 	}
 }
 
-// A generation begins with transactions that were decided early and are in no log. A rollback keeps
-// them, and the other shards learn that a vote is there. What was lost may have had their times.
+// A generation begins with transactions that were decided on the fast path and are in no log. A
+// rollback keeps them, and the other shards learn that a vote is there. What was lost may have had
+// their times.
 func TestAGenerationBeginsWithMergedProposals(t *testing.T) {
 	o := newOne(t)
 	o.do(wire.KindLevel, enc(&twopc.Level{To: feature.Rollback}))

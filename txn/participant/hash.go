@@ -14,9 +14,9 @@ func HashCommand(b []byte) uint64 {
 	return xxhash.Sum64(b)
 }
 
-// commandHash tells a repeated command from another one with the same ID. Below feature.XXH3, the
-// record of a large command has its XXH64. The feature level can rise after a command was decoded,
-// and before it is repeated. So a large command must be able to give both hashes.
+// commandHash tells a retransmitted command from another one with the same ID. Below feature.XXH3,
+// the record of a large command has its XXH64. The feature level can rise after a command was
+// decoded, and before it is retransmitted. So a large command must be able to give both hashes.
 type commandHash struct {
 	sum   uint64 // of HashCommand
 	large []byte // the command, if sum is its XXH3

@@ -51,8 +51,8 @@ func hashChanged(t failer) string {
 	return ""
 }
 
-// A large transaction is recognized when it is repeated after the level has risen. A snapshot with
-// values of both levels is accepted, and its copy goes on like the original.
+// A large transaction is recognized when it is retransmitted after the level has risen. A snapshot
+// with values of both levels is accepted, and its copy goes on like the original.
 func TestLargeValuesOutlastTheirLevel(t *testing.T) {
 	if wrong := raiseAmongLargeValues(t); wrong != "" {
 		t.Error(wrong)

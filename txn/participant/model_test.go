@@ -217,7 +217,7 @@ func someWork(t *rapid.T, m *State) (w txn.Work) {
 	return w
 }
 
-// someCommand generates a command, which may be a repetition.
+// someCommand generates a command, which may be a retransmission.
 func someCommand(t *rapid.T, m *State, before [][]byte) []byte {
 	if len(before) > 0 && rapid.IntRange(0, 5).Draw(t, "again") == 0 {
 		return rapid.SampledFrom(before).Draw(t, "which")
@@ -244,8 +244,8 @@ func someCommand(t *rapid.T, m *State, before [][]byte) []byte {
 	return Encode(wire.KindResolve, resolve(seq))
 }
 
-// TestAgainstTheSerialModel applies random commands, also stale, repeated and contradictory ones,
-// and compares every answer and every key with the model.
+// TestAgainstTheSerialModel applies random commands, also stale, retransmitted and contradictory
+// ones, and compares every answer and every key with the model.
 func TestAgainstTheSerialModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := &one{t: t, State: newState()}

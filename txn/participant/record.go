@@ -12,13 +12,13 @@ import (
 // record is what the log says about one transaction.
 type record struct {
 	id txn.ID
-	// hash is that of the Submit, Prepare or Abort that made the record. It tells a repeated
+	// hash is that of the Submit, Prepare or Abort that made the record. It tells a retransmitted
 	// command from another one with the same ID.
 	hash   uint64
 	status txn.Status // Yes, No, Refused, Committed or Aborted
 	time   txn.Timestamp
 	key    []byte
-	// failure and sums are those of [txn.TxnReply]. A repeated request gets the same ones.
+	// failure and sums are those of [txn.TxnReply]. A retransmitted request gets the same ones.
 	failure txn.Failure
 	sums    []int64
 	// denial is that of [Result]. The digest leaves it out, so that versions may differ in words.

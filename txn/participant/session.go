@@ -95,7 +95,8 @@ func (s *State) admit(t Transaction, op wire.Op) (*session, txn.Status) {
 }
 
 // noteRefused takes the low-water mark of a transaction that follows its refusal. During a long
-// turn a leader may refuse all transactions of a client, and their records would close its session.
+// iteration a leader may refuse all transactions of a client, and their records would close its
+// session.
 func (s *State) noteRefused(t Transaction, op wire.Op) {
 	if !meaning(s.level).lacksSums() {
 		s.admit(t, op)

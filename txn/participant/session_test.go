@@ -49,8 +49,8 @@ func TestNothingIsExecutedAgainInAnEndedSession(t *testing.T) {
 	}
 }
 
-// The network may repeat an OpenSession after the client has closed its session. The session that
-// the copy opens does not know what was committed before, and must not report it as refused.
+// The network may duplicate an OpenSession after the client has closed its session. The session
+// that the copy opens does not know what was committed before, and must not report it as refused.
 func TestALateSessionDoesNotDenyACommit(t *testing.T) {
 	o := newOne(t)
 	o.want(o.status(wire.KindSubmit, submit(2, writes("k"))), txn.StatusCommitted, "a write")

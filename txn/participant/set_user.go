@@ -30,8 +30,8 @@ func (c *setUser) check(*Decoder) *txn.Refusal {
 	return nil
 }
 
-// A repeated command succeeds even if its first copy has taken the sender's permissions away. Only
-// a sender that knows the keys in the records can learn that they are stored.
+// A retransmitted command succeeds even if its first copy has taken the sender's permissions away.
+// Only a sender that knows the keys in the records can learn that they are stored.
 func (c *setUser) known(r *Reader) (Result, bool) {
 	differs := func(u perm.Record) bool {
 		stored := r.users.Get(u.ID)

@@ -22,7 +22,7 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// Config identifies a shard. All replicas of its shard have the same one, except for HistoryBytes.
+// Config identifies a shard. All of its replicas have the same one, except for HistoryBytes.
 type Config struct {
 	Shard wire.ShardID
 	Map   topology.Map // of the bootstrap

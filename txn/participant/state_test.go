@@ -66,7 +66,7 @@ func TestSubmitHasOneEffect(t *testing.T) {
 	first := o.do(wire.KindSubmit, body)
 	o.want(first.Status, txn.StatusCommitted, "first")
 	before := o.Value([]byte("k"))
-	// A repetition that reaches the log, because the leader did not know the first one.
+	// A retransmission that reaches the log, because the leader did not know the first one.
 	o.log(Encode(wire.KindSubmit, body), Encode(wire.KindSubmit, body))
 	if again := o.do(wire.KindSubmit, body); again.Status != first.Status || again.Time != first.Time {
 		t.Errorf("retry: %+v, want %+v", again, first)

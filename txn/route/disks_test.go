@@ -9,7 +9,8 @@ import (
 )
 
 // awaitDisks sends a request whose last answer comes after a time, and returns how often it was
-// repeated. The leader answers a Prepare provisionally, and says why a repeated Commit waits.
+// retransmitted. The leader answers a Prepare provisionally, and says why a retransmitted Commit
+// waits.
 func (g *farShard) awaitDisks(kind wire.Kind, ms wire.Duration) uint64 {
 	r, before := Request{Kind: kind, Shard: g.Shard(0), Held: kind == wire.KindCommit}, g.Stats.Resent
 	g.Send(g.now, &r)
@@ -30,8 +31,8 @@ func (g *farShard) awaitDisks(kind wire.Kind, ms wire.Duration) uint64 {
 	return g.Stats.Resent - before
 }
 
-// repeatedForDisks complains if requests are still repeated when the disks have been slow for a
-// while, or too late when they are fast again.
+// repeatedForDisks complains if requests are still retransmitted when the disks have been slow for
+// a while, or too late when they are fast again.
 func repeatedForDisks() string {
 	for _, kind := range []wire.Kind{wire.KindPrepare, wire.KindCommit} {
 		g := newFarShard(0)

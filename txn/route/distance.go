@@ -12,14 +12,14 @@ const maxGrowth = 4
 // the leader, and a command another one to the followers.
 //
 // Only the average counts. Latencies vary because of queues and locks, which [Sender.repeatAt]
-// allows for. A margin for that would repeat lost requests so late that the client's low-water mark
-// stands still.
+// allows for. A margin for that would retransmit lost requests so late that the client's low-water
+// mark stands still.
 type latency struct {
 	estimate  rtt.Estimate
 	sampledAt wire.Time
-	// suspected is the time that an answer took whose request was repeated, if there was no sample
-	// meanwhile; else 0. Nobody knows which copy was answered, so it is no sample (Karn's rule).
-	// But later requests wait that long, until one of them yields a sample.
+	// suspected is the time that an answer took whose request was retransmitted, if there was no
+	// sample meanwhile; else 0. Nobody knows which copy was answered, so it is no sample (Karn's
+	// rule). But later requests wait that long, until one of them yields a sample.
 	suspected wire.Duration
 }
 

@@ -27,8 +27,8 @@ func newFarShard(ms int) *farShard {
 	return &farShard{Sender: s, sent: sent, now: wire.Time(wire.Second), roundTrip: wire.Duration(ms) * wire.Millisecond}
 }
 
-// call sends a request and waits for its answer. It returns how often it was repeated, and how long
-// it took.
+// call sends a request and waits for its answer. It returns how often it was retransmitted, and how
+// long it took.
 func (g *farShard) call(r Request) (resent uint64, took wire.Duration) {
 	type answer struct {
 		from wire.ReplicaID
@@ -72,7 +72,7 @@ func (g *farShard) call(r Request) (resent uint64, took wire.Duration) {
 	}
 }
 
-// repeated returns how many of some calls were repeated.
+// repeated returns how many of some calls were retransmitted.
 func (g *farShard) repeated(calls int, r Request) (n int) {
 	for range calls {
 		if resent, _ := g.call(r); resent > 0 {

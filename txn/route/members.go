@@ -11,10 +11,10 @@ import (
 // to replicas that do not lead, which costs only time.
 
 // AskAfter is how long a shard may leave requests without an answer before the owner should ask
-// for the directory. It should ask again as often, and every RetryMax after some seconds.
+// for the cluster metadata. It should ask again as often, and every RetryMax after some seconds.
 const AskAfter wire.Duration = times.AskAfter
 
-// asking says when the owner should ask for the directory.
+// asking says when the owner should ask for the cluster metadata.
 type asking struct {
 	// planned means that the sender looks for a reason at the time at.
 	planned bool
@@ -42,8 +42,8 @@ type silence struct {
 	askAt wire.Time
 }
 
-// AskMetadata reports whether the owner should ask the nodes for the directory now, and forgets
-// it. Call it after [Sender.Tick]. It is always false without [Config.Epoch].
+// AskMetadata reports whether the owner should ask the nodes for the cluster metadata now, and
+// forgets it. Call it after [Sender.Tick]. It is always false without [Config.Epoch].
 func (s *Sender) AskMetadata() bool {
 	due := s.asking.due
 	s.asking.due = false
@@ -93,7 +93,7 @@ func (s *Sender) unanswered(g *Shard, since wire.Time) {
 	s.asking.plan(g.silence.askAt)
 }
 
-// tickAsking decides whether to ask for the directory, and when to decide again.
+// tickAsking decides whether to ask for the cluster metadata, and when to decide again.
 func (s *Sender) tickAsking(now wire.Time) {
 	a := &s.asking
 	if !a.planned || now < a.at {

@@ -2,8 +2,9 @@ package route
 
 import "github.com/anodekv/anode/internal/wire"
 
-// tailProbes is how many of the newest requests are repeated when a leader is silent. An answer to
-// one of them shows which of the others were lost, as the tail loss probe of TCP does (RFC 8985).
+// tailProbes is how many of the newest requests are retransmitted when a leader is silent. An
+// answer to one of them shows which of the others were lost, as the tail loss probe of TCP does
+// (RFC 8985).
 const tailProbes = 8
 
 // largeBytes is the size above which a copy of a request costs several times as much as usual. Of
@@ -16,7 +17,7 @@ type progress struct {
 	// sent counts the requests, and answered is the highest rank among those with an answer.
 	sent, answered uint64
 	answeredAt     wire.Time
-	// probeAt is when the next request may be repeated that is not one of the newest.
+	// probeAt is when the next request may be retransmitted that is not one of the newest.
 	probeAt wire.Time
 	latency latency
 	stall   stall
@@ -34,8 +35,8 @@ func (g *Shard) progressOf(kind wire.Kind) *progress {
 	}
 }
 
-// repeatAt returns now if a request that is due must be repeated. If a copy would only add to the
-// work of a busy shard, it returns when to look again.
+// repeatAt returns now if a request that is due must be retransmitted. If a copy would only add to
+// the work of a busy shard, it returns when to look again.
 func (s *Sender) repeatAt(now wire.Time, r *Request) wire.Time {
 	g, p := r.Shard, r.progress
 	silentAt := p.answeredAt.Add(s.cfg.Retry)

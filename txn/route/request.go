@@ -25,7 +25,7 @@ type Request struct {
 	due     wire.Time      // when the next copy is to be sent
 	number  uint64         // orders requests that are due at the same time
 	timer   int            // index in Sender.timers, or noTimer
-	inShard int            // index in Group.requests
+	inShard int            // index in Shard.requests
 	// progress is that of its shard with its kind.
 	progress *progress
 	// rank numbers the reads, or the commands, to one shard. sentAfter is the highest rank when the

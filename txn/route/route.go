@@ -29,7 +29,7 @@ const (
 	// queuedTries is where the back-off begins for a request that waits for its turn at the leader.
 	queuedTries = 2
 	// bytesPerMillisecond is the least speed at which requests are carried and logged. It gives
-	// large requests more time before they are repeated.
+	// large requests more time before they are retransmitted.
 	bytesPerMillisecond = 64 << 10
 	// Each copy of a request above costlyBytes keeps both ends busy. So its pauses grow with its
 	// size, and double up to costlyDoublings times.
@@ -41,8 +41,8 @@ type Config struct {
 	// Replicas returns the present number of replicas of a shard. The sender calls it again when a
 	// request is overdue or refused, and in [Sender.Relocate].
 	Replicas func(wire.ShardID) int
-	// Epoch returns the epoch of those replicas. Set it if the owner asks for the directory when
-	// [Sender.AskMetadata] says so. Without it every view counts as one of the known members.
+	// Epoch returns the epoch of those replicas. Set it if the owner asks for the cluster metadata
+	// when [Sender.AskMetadata] says so. Without it every view counts as one of the known members.
 	Epoch func(wire.ShardID) wire.Epoch
 	// Rand spreads the back-off.
 	Rand *rand.Rand

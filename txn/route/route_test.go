@@ -156,7 +156,7 @@ func TestTheLeadersCauseIsKept(t *testing.T) {
 	}
 }
 
-// Large requests have more time before they are repeated.
+// Large requests have more time before they are retransmitted.
 func TestLargeRequestsAreRepeatedLater(t *testing.T) {
 	for _, size := range []int{100, txn.MaxValueBytes} {
 		s, r, _ := newSender(1)
@@ -169,7 +169,8 @@ func TestLargeRequestsAreRepeatedLater(t *testing.T) {
 	}
 }
 
-// A leader answers one of 100 commands each millisecond. Only those are repeated that seem lost.
+// A leader answers one of 100 commands each millisecond. Only those are retransmitted that seem
+// lost.
 func TestOnlyLostRequestsAreRepeated(t *testing.T) {
 	for name, c := range map[string]struct {
 		lost     func(i int) bool
@@ -223,7 +224,7 @@ func TestASlowLeaderIsAskedAgain(t *testing.T) {
 	}
 }
 
-// Of many lost requests a few are repeated. Their answers let all others follow.
+// Of many lost requests a few are retransmitted. Their answers let all others follow.
 func TestProbesFindLostRequests(t *testing.T) {
 	s, first, sent := newSender(1)
 	s.Stop(first)
@@ -258,7 +259,8 @@ func TestADeadLeaderIsLeftUnderLoad(t *testing.T) {
 	}
 }
 
-// While a shard elects a leader, few of many requests are repeated. After an answer all follow.
+// While a shard elects a leader, few of many requests are retransmitted. After an answer all
+// follow.
 func TestAShardWithoutLeaderIsNotFlooded(t *testing.T) {
 	s, r, sent := newSender(1)
 	requests := make([]Request, 200)

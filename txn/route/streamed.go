@@ -17,7 +17,7 @@ type streamed struct {
 
 func (r *Request) isStreamed() bool { return len(r.Body) > streamedBytes }
 
-// holdsBack reports whether it is too early to repeat a request that has no answer.
+// holdsBack reports whether it is too early to retransmit a request that has no answer.
 func (s *streamed) holdsBack(now wire.Time, r *Request) bool {
 	if !r.isStreamed() || r.postponed {
 		return false
@@ -26,7 +26,7 @@ func (s *streamed) holdsBack(now wire.Time, r *Request) bool {
 	return now < s.copyAt || now.Sub(r.begun) < usual
 }
 
-// timedOut records that a request is repeated. The pauses double while nothing arrives.
+// timedOut records that a request is retransmitted. The pauses double while nothing arrives.
 func (s *streamed) timedOut(now wire.Time, r *Request) {
 	if r.isStreamed() {
 		s.copyAt = now.Add(min(now.Sub(max(r.begun, r.refusedAt)), times.MaxCopyPause))

@@ -35,15 +35,15 @@ func (f *Entry) Took(source wire.ShardID, move wire.Op) bool {
 	return slices.ContainsFunc(f.Sources, func(s Source) bool { return s.Shard == source && s.Version >= move })
 }
 
-// Facts are in ascending order of shard. A shard without a fact has version 0. No function changes
-// the list, so copies share it.
+// Entries are in ascending order of shard. A shard without an entry has version 0. No function
+// changes the list, so copies share it.
 type Entries []Entry
 
 func (all Entries) search(g wire.ShardID) (int, bool) {
 	return slices.BinarySearchFunc(all, g, func(f Entry, g wire.ShardID) int { return cmp.Compare(f.Shard, g) })
 }
 
-// Of returns the fact about a shard of a cluster that was bootstrapped with a map.
+// Of returns the entry about a shard of a cluster that was bootstrapped with a map.
 func (all Entries) Of(bootstrap topology.Map, g wire.ShardID) Entry {
 	if i, found := all.search(g); found {
 		return all[i]
@@ -57,8 +57,8 @@ func (all Entries) Removed(g wire.ShardID) bool {
 	return found && all[i].Removed
 }
 
-// With returns what is known after further facts, and whether any of them is news. A removal wins
-// over all other facts, and otherwise the higher version.
+// With returns what is known after further entries, and whether any of them is news. A removal wins
+// over all other entries, and otherwise the higher version.
 func (all Entries) With(more ...Entry) (_ Entries, news bool) {
 	for _, f := range more {
 		i, found := all.search(f.Shard)

@@ -10,13 +10,13 @@ import (
 )
 
 var (
-	// ErrMoving means that facts are missing. They come when a move ends, or from another node.
+	// ErrMoving means that entries are missing. They come when a move ends, or from another node.
 	ErrMoving = errors.New("hash slots are moving between shards")
 	// ErrRemoved means that a time is before the last move of a shard that no longer exists.
 	ErrRemoved = errors.New("a shard that had keys at that time has been removed")
 )
 
-// nobody owns a slot that no fact names, or more than one.
+// nobody owns a slot that no entry names, or more than one.
 const nobody = math.MaxUint16
 
 // Layout is what somebody knows about the owners of all slots. It never changes, and any goroutine
@@ -59,7 +59,7 @@ func (l *Layout) Bootstrap() topology.Map { return l.bootstrap }
 // Shards returns a number above that of every shard.
 func (l *Layout) Shards() int { return len(l.entries) }
 
-// Entry returns the fact about a shard.
+// Entry returns the entry about a shard.
 func (l *Layout) Entry(g wire.ShardID) Entry {
 	if int64(g) >= int64(len(l.entries)) {
 		return Entry{Shard: g}
@@ -113,7 +113,7 @@ func (l *Layout) OwnersSince(of Set, time int64) (shards []wire.ShardID, err err
 	return shards, err
 }
 
-// lacksSource reports whether a shard has taken slots by a move of which the source's fact knows
+// lacksSource reports whether a shard has taken slots by a move of which the source's entry knows
 // nothing. If slots have left a shard and returned, nothing else shows where they have been.
 func (l *Layout) lacksSource(f Entry) bool {
 	return slices.ContainsFunc(f.Sources, func(s Source) bool { return l.Version(s.Shard) < s.Version })

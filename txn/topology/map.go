@@ -27,7 +27,7 @@ const (
 	reservedHead = 4
 )
 
-// ID is the number of a shard, from 0. The shard that holds the shard's data has the same number.
+// ID is the number of a shard, from 0.
 type ID uint32
 
 func (id ID) String() string { return "shard " + strconv.FormatUint(uint64(id), 10) }

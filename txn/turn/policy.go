@@ -9,11 +9,11 @@ const (
 	// optimisticRetries is how often a small transaction tries again without a turn. That is cheap,
 	// and most conflicts are accidents.
 	optimisticRetries = 1
-	// A turn lasts lengthFactor times as long as the longest run, and a margin more.
+	// A turn lasts lengthFactor times as long as the longest attempt, and a margin more.
 	lengthFactor = 2
 )
 
-// Attempt describes a run of a transaction that has met a conflict.
+// Attempt describes one call of a transaction's function that has met a conflict.
 type Attempt struct {
 	Wrote bool
 	// Small: it has at most [txn.MaxQueuedKeys] keys. If it has scanned, it has read one page of
@@ -23,19 +23,19 @@ type Attempt struct {
 	Took wire.Duration
 }
 
-// Step says how a transaction makes its next run.
+// Step says how a transaction makes its next attempt.
 type Step uint8
 
 // Each further step for writers, and for readers, costs the other transactions more.
 const (
 	// Retry runs without a turn.
 	Retry Step = iota
-	// Take runs in a turn at the keys of the last run.
+	// Take runs in a turn at the keys of the last attempt.
 	Take
 	// Insist also extends that turn before each read of other keys. So only an older transaction
-	// can make the run fail.
+	// can make the attempt fail.
 	Insist
-	// Hold locks the keys of the last run for an instant, and reads at that moment.
+	// Hold locks the keys of the last attempt for an instant, and reads at that timestamp.
 	Hold
 	// HoldPrefix does so with all keys that begin like those, and HoldAll with all keys.
 	HoldPrefix
@@ -50,7 +50,7 @@ type Policy struct {
 	longest wire.Duration
 }
 
-// Lost returns the step after a run has failed.
+// Lost returns the step after an attempt has failed.
 func (p *Policy) Lost(run Attempt) Step {
 	p.lost++
 	p.wrote, p.longest = p.wrote || run.Wrote, max(p.longest, run.Took)
@@ -68,7 +68,7 @@ func (p *Policy) Lost(run Attempt) Step {
 	return p.step
 }
 
-// Length returns for how long the next run may keep its turn.
+// Length returns for how long the next attempt may keep its turn.
 func (p *Policy) Length() wire.Duration {
 	return min(lengthFactor*p.longest+times.TurnMargin, MaxLength)
 }

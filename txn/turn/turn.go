@@ -132,7 +132,7 @@ type Request struct {
 	// Coarse bounds its lists by FewSpans.
 	Coarse bool
 	// Reads, if there are any, are keys of the only part that are read when the turn has come. They
-	// make it pipelined: it may get tentative values, and its commit announces its own.
+	// make it pipelined: it may get uncommitted values, and its commit announces its own.
 	Reads [][]byte
 }
 
@@ -157,8 +157,8 @@ func (r *Request) search(g wire.ShardID) (int, bool) {
 	return slices.BinarySearchFunc(r.Parts, g, func(p Part, g wire.ShardID) int { return cmp.Compare(p.Shard, g) })
 }
 
-// Compact makes valid [Spans] of the ranges that were appended to the parts. The ranges of a moment
-// become locks, so they are few.
+// Compact makes valid [Spans] of the ranges that were appended to the parts. The ranges of a locked
+// snapshot read become locks, so they are few.
 func (r *Request) Compact() {
 	n := MaxSpans
 	if r.Coarse || r.Purpose == ForTimestamp {

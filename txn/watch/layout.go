@@ -63,6 +63,6 @@ func (w *Watch) position() txn.Stamp {
 // narrow drops the former owners when the watch has all of their changes.
 func (w *Watch) narrow() {
 	if w.narrowAt != 0 && !w.position().Before(txn.EndOf(w.narrowAt)) {
-		_ = w.SetLayout(w.layout, w.slots) // a later position needs no other facts
+		_ = w.SetLayout(w.layout, w.slots) // a later position needs no other entries
 	}
 }

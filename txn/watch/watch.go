@@ -9,7 +9,7 @@
 // To settle a time costs an idle shard a log entry. Followers cannot do that, so they serve no
 // watches.
 //
-//   - Snapshots and checkpoints contain the latest changes (package history), or each rolling
+//   - Snapshots and checkpoints contain the latest changes (package changelog), or each rolling
 //     restart would end the watches that are behind.
 //   - After a power loss a shard may lack commits that a watch has shown, and times cannot tell
 //     that. So a saved stamp names the generations of its shards, and a part of the bootstrap
@@ -91,7 +91,7 @@ type Watch struct {
 	wait     wire.Duration
 }
 
-// New returns a watch of the commits after a stamp. The shards must be in ascending order of shard,
+// New returns a watch of the commits after a stamp. The shards must be in ascending order,
 // and there must be one. id tells the watch from the other watches of its client.
 func New(id uint64, selected txn.Selection, after txn.Stamp, shards []Shard) *Watch {
 	w := &Watch{request: txn.WatchRequest{Watch: id, Select: selected, After: after}, need: max(after.Time, 1)}
@@ -220,7 +220,7 @@ func (w *Watch) Add(replies []Reply) error {
 }
 
 // Next returns the changes of the next commit, in the order of their keys. It returns false if
-// there is none whose stamp all shards have settled.
+// there is none whose stamp all shards have resolved.
 func (w *Watch) Next() (commit []txn.Change, ok bool) {
 	first := w.Settled()
 	for i := range w.sources {

@@ -77,15 +77,15 @@ const (
 	MaxTurn = 5 * second
 	// TurnMargin is added to the length of a turn, for the pauses of a busy machine.
 	TurnMargin = 50 * millisecond
-	// MaxReadWait is for how long the reads of a run may wait before that counts as its turn. A
-	// turn can begin while its keys are locked.
+	// MaxReadWait is for how long the reads of an attempt may wait before that counts as its turn.
+	// A turn can begin while its keys are locked.
 	MaxReadWait = 250 * millisecond
 	// PriorityAge is added to the age of a transaction with a high priority, and taken from that of
 	// one with a low priority.
 	PriorityAge = second
 	// KeepAliveAge is added to the age of a call that keeps a lock alive, so that it waits for no
 	// turn. A transaction that has not passed the lock yet can cover its keys, and then loses one
-	// run.
+	// attempt.
 	KeepAliveAge = 3600 * second
 	// DoubtPause is the pause before a commit is sent again while a transaction in doubt has its
 	// key. It grows to MaxDoubtPause if that transaction waits for an outage.
@@ -193,14 +193,14 @@ const (
 	LeastGain = millisecond
 )
 
-// Following the directory.
+// Following the cluster metadata.
 const (
 	// PollEvery is a little less than IdleSleep, so that an idle loop asks whenever it wakes.
 	PollEvery = IdleSleep * 9 / 10
 	// PollWait is for how long the loop stays to receive the answer, before it may park.
 	PollWait = 50 * millisecond
 	// AskAfter is how long a shard may leave requests without an answer before the client asks for
-	// the directory. It asks again as often, and every RetryMax after LongSilence.
+	// the cluster metadata. It asks again as often, and every RetryMax after LongSilence.
 	AskAfter    = 200 * millisecond
 	LongSilence = 5 * second
 	// FirstMembersPause follows the first question about a later configuration, and doubles up to

@@ -11,8 +11,8 @@ import (
 
 // A Sweep is one more writer. It leaves out the keys that others hold, and is the next to get them:
 //
-//   - A run keeps its keys, or it could never commit if one expires during each run. The Sweep
-//     queues behind its turn.
+//   - An attempt keeps its keys, or it could never commit if one expires during each attempt. The
+//     Sweep queues behind its turn.
 //   - A locked key stays, and further Prepares wait for the Sweep. Otherwise the key would never
 //     expire while the transactions that read it overlap.
 
@@ -82,8 +82,8 @@ func (m *Manager) PlanSweep(now wire.Time, until txn.Timestamp) (work *txn.Work,
 	return work, turn.Join(spared).Coarsen(turn.MaxSpans)
 }
 
-// heldByRun returns the span in which a run has a key that is due. At its first such key, the Sweep
-// takes a place behind it.
+// heldByRun returns the span in which an attempt has a key that is due. At its first such key, the
+// Sweep takes a place behind it.
 func (m *Manager) heldByRun(now wire.Time, key []byte) (span txn.Range, held bool) {
 	for _, p := range m.turns.granted {
 		if span, held = p.Stable.Find(key); !held || p.Purpose != turn.ForRun {

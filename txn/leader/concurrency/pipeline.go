@@ -10,7 +10,7 @@ import (
 )
 
 // A pipelined turn announces what its transaction will write. The next pipelined turn then begins
-// at once, and reads those tentative values. For all other requests the turn goes on until its
+// at once, and reads those uncommitted values. For all other requests the turn goes on until its
 // command is applied.
 //
 // A command is logged after those whose values it has read. It compares these values, so the log
@@ -24,7 +24,7 @@ const maxOpenAnnouncements = 16
 type announcement struct {
 	writes []txn.Write // all at this shard, or nil
 	memory int         // of those
-	// sources are the announcements that the run has read.
+	// sources are the announcements that the attempt has read.
 	sources []source
 	// logged and fulfilled mean that its command is in the log, and has succeeded there.
 	logged, fulfilled bool

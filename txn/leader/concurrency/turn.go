@@ -23,9 +23,9 @@ type Turn struct {
 	turn.Keys
 	Rank    uint64
 	Purpose turn.Purpose
-	// Eager means that its run may begin while a key is locked, because its reads can wait.
+	// Eager means that its attempt may begin while a key is locked, because its reads can wait.
 	Eager bool
-	// Pipelined means that its run takes tentative values, and may announce its own.
+	// Pipelined means that its attempt takes uncommitted values, and may announce its own.
 	Pipelined bool
 	announcement
 
@@ -40,7 +40,7 @@ type Turn struct {
 	yielded bool
 	// sparesUntil is until when none of its keys expires. It is 0 before the first one is due.
 	sparesUntil wire.Time
-	behind      *Turn // of a Sweep: the run for whose keys it has queued
+	behind      *Turn // of a Sweep: the attempt for whose keys it has queued
 }
 
 func (p *Turn) local() bool { return p.Purpose == forReservation || p.Purpose == forExpiry }
@@ -88,7 +88,7 @@ func (m *Manager) Ask(now wire.Time, p *Turn) bool {
 		m.Remove(old)
 	}
 	added := m.turns.add(now, p)
-	if added && old != nil && old.endsAt != 0 && !old.Pipelined { // what the run has read so far stays stable
+	if added && old != nil && old.endsAt != 0 && !old.Pipelined { // what the attempt has read so far stays stable
 		p.sparesUntil, p.yielded = old.sparesUntil, true
 		m.turns.grant(p, now.Add(m.Silence))
 	}
@@ -190,9 +190,9 @@ func (m *Manager) endSilentTurns(now wire.Time) {
 
 // Begin returns what the answer to a request for a turn must wait for: earlier writers of its keys.
 //
-// A commit, and the reads of an eager run, can wait for a lock themselves. They then travel while
-// the key is still locked. A transaction in doubt may keep its locks for long. The turn then ends,
-// because it would keep the writers of all its other keys waiting, too, also at other shards.
+// A commit, and the reads of an eager attempt, can wait for a lock themselves. They then travel
+// while the key is still locked. A transaction in doubt may keep its locks for long. The turn then
+// ends, because it would keep the writers of all its other keys waiting, too, also at other shards.
 func (m *Manager) Begin(now wire.Time, p *Turn) (e Event, waits bool) {
 	if !p.Granted() {
 		return Event{}, false

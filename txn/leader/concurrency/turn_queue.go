@@ -64,7 +64,8 @@ func (q *turnQueue) blocked(i int) bool {
 		if p.follows(older) {
 			continue
 		}
-		// A moment makes no run fail. It would keep all writers of its keys waiting for a slow one.
+		// A locked snapshot read makes no attempt fail. It would keep all writers of its keys
+		// waiting for a slow one.
 		if (p.Purpose != turn.ForTimestamp || older.Purpose == turn.ForCommit && !older.queued) && older.Excludes(&p.Keys) {
 			p.blocker = older
 			return true

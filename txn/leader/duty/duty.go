@@ -43,7 +43,7 @@ func (o Others) Ask(now wire.Time, g wire.ShardID, kind wire.Kind, body []byte) 
 	return r
 }
 
-// Repeat repeats a request that a replica has refused.
+// Repeat retransmits a request that a replica has refused.
 func (o Others) Repeat(now wire.Time, q *route.Request, by route.Target, reason txn.Reason, view wire.View) {
 	if !o.Refused(now, q, by.Replica, &txn.Refusal{Reason: reason, View: view}) {
 		o.BackOff(now, q)

@@ -11,21 +11,22 @@ import (
 
 // NotDurable has the commits that a shard has made as the last participant, until f+1 disks have
 // them. If a power loss takes one, the other participants abort, and whoever has read it here has
-// half of a transaction. Later writes may follow from it, so they are all unsure, too.
+// half of a transaction. Later writes may follow from it, so none of them is durable, either.
 //
 // docs/design/durability.md says what a leader does about that.
 type NotDurable struct{ commits []notDurableCommit }
 
 type notDurableCommit struct {
-	// Versions are unsure from the op from on, and from time on, until the disks have the op until.
+	// Versions are not durable from the op from on, and from time on, until the disks have the op
+	// until.
 	from, until wire.Op
 	time        txn.Timestamp
 }
 
-// Has reports whether the versions of an op are unsure.
+// Has reports whether the versions of an op are not durable.
 func (u *NotDurable) Has(op wire.Op) bool { return len(u.commits) > 0 && op >= u.commits[0].from }
 
-// DurableThrough returns the time up to which nothing is unsure.
+// DurableThrough returns the timestamp up to which everything is durable.
 func (u *NotDurable) DurableThrough() txn.Timestamp {
 	if len(u.commits) == 0 {
 		return twopc.Never
@@ -33,7 +34,7 @@ func (u *NotDurable) DurableThrough() txn.Timestamp {
 	return u.commits[0].time - 1
 }
 
-// LastOp returns the op that the disks must reach for all to be sure, or 0.
+// LastOp returns the op that the disks must reach for all to be durable, or 0.
 func (u *NotDurable) LastOp() wire.Op {
 	if len(u.commits) == 0 {
 		return 0
@@ -41,7 +42,7 @@ func (u *NotDurable) LastOp() wire.Op {
 	return u.commits[len(u.commits)-1].until
 }
 
-// SetDiskOp sets the disk op, which makes commits sure.
+// SetDiskOp sets the disk op, which makes commits durable.
 func (s *Shard) SetDiskOp(op wire.Op) {
 	s.Disk = DiskOp{Set: true, Op: op}
 	for len(s.NotDurable.commits) > 0 && s.NotDurable.commits[0].until <= op {
@@ -82,7 +83,7 @@ func (s *Shard) Proof() txn.Timestamp {
 	return durable
 }
 
-// TouchesNotDurable reports whether work may use an unsure version. Each range may.
+// TouchesNotDurable reports whether work may use a version that is not durable. Each range may.
 func (s *Shard) TouchesNotDurable(work *txn.Work) bool {
 	if len(s.NotDurable.commits) == 0 {
 		return false

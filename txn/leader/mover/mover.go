@@ -1,5 +1,5 @@
 // Package mover moves hash slots, at the leader of a shard. It carries out the plan in the node's
-// directory, see docs/design/slots.md. A [Mover] connects a source, a target, the purge, and the
+// metadata, see docs/design/slots.md. A [Mover] connects a source, a target, the purge, and the
 // search for slots after a loss of data. The scenarios that test it are in package leader.
 package mover
 
@@ -64,7 +64,7 @@ type term struct {
 	enabled bool
 	at      Instant // of the present event
 	duties  duty.List
-	// lookAt is when to look at the directory again. awaited is an op that the disks must reach
+	// lookAt is when to look at the metadata again. awaited is an op that the disks must reach
 	// first.
 	lookAt  wire.Time
 	awaited wire.Op
@@ -85,7 +85,7 @@ func (m *Mover) Reset(shard *duty.Shard, locks *recovery.Recovery, cfg Config, l
 	}
 }
 
-// Due reports whether EndHold and Tick must run, and whether that is to look at the directory.
+// Due reports whether EndHold and Tick must run, and whether that is to look at the metadata.
 func (m *Mover) Due(now wire.Time) (due, look bool) {
 	if m.awaited != 0 && m.Disk.Covers(m.awaited) {
 		m.awaited, m.lookAt = 0, 0
@@ -173,7 +173,7 @@ func (t *term) onDisk(op wire.Op) bool {
 	return false
 }
 
-// publish tells the node what its directory lacks.
+// publish tells the node what its metadata lacks.
 func (m *Mover) publish(d *metadata.Metadata) {
 	o := m.State.Ownership()
 	if o.Version > d.SlotsOf(m.State.Shard()).Version && m.onDisk(o.Version) {

@@ -40,7 +40,7 @@ func (r *surveyRound) awaited() int {
 }
 
 // check finds out whether the shard knows its slots. It does not if an earlier generation has
-// published a later version, which a node with an old directory may learn late.
+// published a later version, which a node with old metadata may learn late.
 func (c *reclaim) check(d *metadata.Metadata) {
 	state, o := c.State, c.State.Ownership()
 	published := d.SlotsOf(state.Shard()).Version

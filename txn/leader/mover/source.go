@@ -60,7 +60,7 @@ type attempt struct {
 	blockedAt wire.Time
 }
 
-// due reports whether tick has something to do before the next look at the directory.
+// due reports whether tick has something to do before the next look at the metadata.
 func (s *source) due(now wire.Time) bool {
 	return s.hold.active() || s.attempt.op != 0 && s.attempt.request == nil && now >= s.restUntil
 }

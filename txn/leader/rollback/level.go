@@ -71,7 +71,7 @@ func (p *LevelPoll) Awaited() (shards []wire.ShardID) {
 	return shards
 }
 
-// Tick repeats the questions, and gives up the shards that have been silent for too long.
+// Tick retransmits the questions, and gives up the shards that have been silent for too long.
 func (p *LevelPoll) Tick(now wire.Time) {
 	p.Shard.Others.Tick(now)
 	for i := len(p.awaited) - 1; i >= 0; i-- {

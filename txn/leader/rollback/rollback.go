@@ -126,7 +126,7 @@ func (b *Search) Awaited() (shards []wire.ShardID) {
 	return shards
 }
 
-// Tick repeats questions, ends rounds, and proposes the result.
+// Tick retransmits questions, ends rounds, and proposes the result.
 func (b *Search) Tick(now wire.Time) (duties duty.List) {
 	b.Shard.Others.Tick(now)
 	if now >= b.until {

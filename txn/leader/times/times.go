@@ -1,7 +1,7 @@
 // Package times has the fixed times of a shard's leader: those of the packages leader and
-// participant, and of the packages that serve them. Each has its reason. A time that
-// depends on another one is computed from it, and the tests hold the relations that are only
-// bounds, also to the times of the log.
+// participant, and of the packages that serve them. Each has its reason. A time that depends on
+// another one is computed from it, and the tests hold the relations that are only bounds, also to
+// the times of the log.
 package times
 
 import (
@@ -49,16 +49,16 @@ const (
 	// AdvanceInterval is how often a leader writes an entry that moves the clock, while reads wait
 	// for it.
 	AdvanceInterval = 10 * wire.Millisecond
-	// ProofDelay is added to that if the entry only tells which commits are sure. Nobody waits for
-	// it.
+	// ProofDelay is added to that if the entry only tells which commits are durable. Nobody waits
+	// for it.
 	ProofDelay = 90 * wire.Millisecond
 )
 
 // Requests.
 const (
 	// CopyAfter is how long a read waits before another one with the same nonce is dropped as a
-	// repetition. Clients repeat a read later than that, and a round is usually faster, so that
-	// most reads need no search. If the network duplicates a read, both are answered, which is
+	// retransmission. Clients retransmit a read later than that, and a round is usually faster, so
+	// that most reads need no search. If the network duplicates a read, both are answered, which is
 	// harmless.
 	CopyAfter = 5 * wire.Millisecond
 	// SampleLost is when a read-index round that only measures the time counts as lost.
@@ -66,7 +66,7 @@ const (
 	// BusyFor is how long the replies of a leader that was fully loaded ask for no proposals.
 	BusyFor = 100 * wire.Millisecond
 	// SlowDisks is the age of an answer that waits for the disks from which on requests are
-	// repeated because of it.
+	// retransmitted because of it.
 	SlowDisks = 10 * wire.Millisecond
 	// SilencePerEntry and SilencePerByte are enough for a step of a large transaction on a busy
 	// machine, about 25 times what it usually takes. The leader announces that silence to its
@@ -153,7 +153,7 @@ const (
 
 // Moves of slots.
 const (
-	// LookEvery is how often a leader compares its slots with the directory, if it is awake anyway
+	// LookEvery is how often a leader compares its slots with the metadata, if it is awake anyway
 	// or has something to do. Otherwise it wakes for that after IdleLook.
 	LookEvery = 50 * wire.Millisecond
 	IdleLook  = wire.Second
@@ -163,7 +163,7 @@ const (
 	// network, it tries again for twice as long, up to LongestHold.
 	FirstHold   = 50 * wire.Millisecond
 	LongestHold = 32 * FirstHold
-	// BusyPause is the pause before a batch is repeated that the target could not take, and
+	// BusyPause is the pause before a batch is retransmitted that the target could not take, and
 	// FullPause that before another move if a single slot did not fit.
 	BusyPause = 50 * wire.Millisecond
 	FullPause = 60 * wire.Second

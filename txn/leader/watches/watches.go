@@ -1,8 +1,8 @@
 // Package watches keeps the requests for changes that wait at the leader of a shard.
 //
 // A client asks for the changes after a stamp. The leader reports them up to the shard's
-// settled time. If there are none, it keeps the request for a while. It knows nothing about a watch
-// between two requests. Like reads of the past, watches need a read-index round only for
+// resolved timestamp. If there are none, it keeps the request for a while. It knows nothing about a
+// watch between two requests. Like reads of the past, watches need a read-index round only for
 // permissions.
 package watches
 
@@ -58,9 +58,9 @@ type Set struct {
 	left           int
 	lookedAt       wire.Op
 	LookAfter, due wire.Time
-	// durable is the result of [duty.Unsure.DurableThrough] when the last pass began.
+	// durable is the result of [duty.NotDurable.DurableThrough] when the last pass began.
 	durable txn.Timestamp
-	// settled is the settled time after the op settledAt.
+	// settled is the resolved timestamp after the op settledAt.
 	settled   txn.Timestamp
 	settledAt wire.Op
 	// need is the latest time that a request has needed. It is not 0 after the first request.
@@ -140,7 +140,7 @@ func (s *Set) Read(now wire.Time, wall txn.Timestamp, w *Watch) (reply txn.Watch
 	return reply, true, nil
 }
 
-// settledTime returns the shard's settled time. It is before all that is unsure.
+// settledTime returns the shard's resolved timestamp. It is before all that is not durable.
 func (s *Set) settledTime() txn.Timestamp {
 	if op := s.shard.State.Applied(); s.settledAt != op {
 		s.settled, s.settledAt = s.shard.State.Settled(), op

@@ -2,7 +2,7 @@
 // slots after accepted losses of data. It shares no code with the product.
 //
 // A shard is the list of its states on disk, one for each op. A loss takes it back to any of them.
-// Messages arrive late, twice or never, and each shard has its own, stale directory. One number
+// Messages arrive late, twice or never, and each shard has its own, stale metadata. One number
 // stands for the keys of a slot. The tests check that:
 //
 //   - no slot ever has two sure owners;

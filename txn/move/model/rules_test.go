@@ -10,7 +10,7 @@ const (
 	retiredStaysSure rule = "retired-stays-sure"
 	// An unsure shard refuses batches.
 	unsureTakesNothing rule = "unsure-takes-nothing"
-	// Only the fact of a removed target can replace its reply.
+	// Only the metadata entry of a removed target can replace its reply.
 	finishByReply rule = "finish-by-reply"
 	// A source takes back what a removed target has not taken.
 	takeBack rule = "take-back"
@@ -58,7 +58,7 @@ const (
 	emptyCopyCounts rule = "empty-copy-counts"
 	// Otherwise it has none.
 	blankCopyYields rule = "blank-copy-yields"
-	// Without a claim, the directory decides.
+	// Without a claim, the metadata decides.
 	heirByEntry rule = "heir-by-fact"
 	// The last unsure shard gets the rest.
 	heirOfRest rule = "heir-of-rest"

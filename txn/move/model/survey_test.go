@@ -1,6 +1,6 @@
 package model
 
-// round has the answers of the shards. That of a removed shard is its last fact.
+// round has the answers of the shards. That of a removed shard is its last entry in the metadata.
 type round [maxShards]*state
 
 // survey is what the leader of an unsure shard has in memory.
@@ -125,7 +125,7 @@ func (w *world) taken(all []*state, source int) bool {
 }
 
 // heir returns the unsure shard that gets a free slot: the one whose copy had it last, or else the
-// one that the directory names, or else the last one.
+// one that the metadata names, or else the last one.
 func (w *world) heir(d *metadata, all []*state, slot int) int {
 	heir, best := -1, 0
 	for i, a := range all {

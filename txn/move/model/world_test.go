@@ -294,7 +294,7 @@ func (w *world) step() {
 	}
 }
 
-// settle runs without faults until all slots have an owner that the directory names.
+// settle runs without faults until all slots have an owner that the metadata names.
 func (w *world) settle() {
 	clear(w.held[:])
 	for range 5000 {
