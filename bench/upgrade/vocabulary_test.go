@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -31,8 +32,11 @@ var (
 // readTags reads the code that goes into the binary of a build.
 func readTags(t *testing.T, b build) tags {
 	all := tags{set{}, set{}, set{}, set{}, set{}}
-	for _, dir := range []string{"cmd/anode", "bench/runner", "client", "paxos", "shard", "txn"} {
+	for _, dir := range []string{"cmd/anode", "bench/runner", "redis", "client", "paxos", "shard", "txn", "internal/transport"} {
 		err := filepath.WalkDir(filepath.Join(b.source, dir), func(path string, _ fs.DirEntry, err error) error {
+			if errors.Is(err, fs.ErrNotExist) { // the last release has these packages in other folders of the list
+				return nil
+			}
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err
 			}
