@@ -14,45 +14,76 @@ import (
 // A shard is cut off at any moment of a transaction. The client goes on at the others, far beyond
 // its limits. When the shard is back, the transaction is whole, and the client learns its outcome.
 func TestWritesPassAShardThatIsDown(t *testing.T) {
-	if wrong := playOutages(t); wrong != "" {
+	if wrong := playBoth(t, playOutages); wrong != "" {
 		t.Error(wrong)
 	}
 }
 
-func playOutages(t *testing.T) string {
+// playBoth plays an outage with transactions that cannot be withdrawn, and with some that can.
+func playBoth(t *testing.T, play func(t *testing.T, withdrawable bool) string) string {
+	for _, withdrawable := range []bool{false, true} {
+		if wrong := play(t, withdrawable); wrong != "" {
+			return fmt.Sprintf("withdrawable %t: %s", withdrawable, wrong)
+		}
+	}
+	return ""
+}
+
+func playOutages(t *testing.T, withdrawable bool) string {
 	for _, stuck := range [][]int{{2}, {0, 2}} {
 		for _, later := range [][]int{{0}, {0, 1}} {
 			for packets := range 2 * len(stuck) {
-				if wrong := playOutage(t, stuck, later, packets); wrong != "" {
+				if wrong := playOutage(t, withdrawable, stuck, later, packets); wrong != "" {
 					return fmt.Sprintf("shards %v cut after %d packets, then %v: %s", stuck, packets, later, wrong)
 				}
 			}
 		}
 	}
-	return returnAlone(t)
+	return returnAlone(t, withdrawable)
 }
 
-// returnAlone lets a transaction reach neither of its shards. Only the second one returns.
-func returnAlone(t *testing.T) string {
-	o := newOutage(t)
-	o.loses = func(*packet) bool { return true }
-	o.write("stuck", 0, 1)
-	o.pass(times.StuckAfter)
-	o.loses = func(p *packet) bool { return p.target.Shard == 0 }
-	failed := 0
-	for range 3 * outageLimit {
-		if o.write("later", 1).Result != ResultCommitted {
-			failed++
-		}
+// returnAlone lets a transaction reach neither of its shards. Only the second one returns, at any
+// time between two retransmissions. Writes to it wait for room, as the callers of a client do. None
+// fails, and none waits beyond the next retransmission of the withdrawal.
+func returnAlone(t *testing.T, withdrawable bool) string {
+	limit := wire.Duration(2 * times.Retry) // to find the leader
+	if withdrawable {
+		limit += times.RetryMax // the others have no request at the shard, so the client asks at once
 	}
-	if failed > 1 { // the first one at the limit lets the client ask
-		return fmt.Sprintf("%d writes fail at the shard that has returned", failed)
+	for phase := wire.Duration(0); phase < times.RetryMax; phase += times.RetryMax / 5 {
+		o := newOutage(t, withdrawable)
+		o.loses = func(*packet) bool { return true }
+		o.write("stuck", 0, 1)
+		o.pass(times.StuckAfter + phase)
+		o.loses = func(p *packet) bool { return p.target.Shard == 0 }
+		for i := range 3 * outageLimit {
+			if done, took := o.writePatiently("later", 1); done.Result != ResultCommitted || took > limit {
+				return fmt.Sprintf("write %d at the shard that has returned: %v after %v, %v", i, done.Result, took, done.Cause)
+			}
+		}
 	}
 	return ""
 }
 
+// writePatiently waits for room at a shard, and then for the result of a write. It gives up after
+// [times.StuckAfter].
+func (o outage) writePatiently(name string, g wire.ShardID) (done Completion, took wire.Duration) {
+	c, began, sent, ended := o.client.c, o.now, false, false
+	for !ended && o.now.Sub(began) < times.StuckAfter {
+		if !sent {
+			if _, sent = c.MakeRoom(o.now, ClassWrite, []wire.ShardID{g}); sent {
+				token := o.client.ask(func(result Completion) { done, ended = result, true })
+				c.Commit(o.now, token, putWork(o.keysAt(name, []int{int(g)})...))
+			}
+			o.client.turn()
+		}
+		o.pass(wire.Millisecond)
+	}
+	return done, o.now.Sub(began)
+}
+
 // outageStories has an outage for each of some mutants.
-var outageStories = map[string]func(*testing.T) string{
+var outageStories = map[string]func(t *testing.T, withdrawable bool) string{
 	"aside-counts-as-open":        keepWriting,
 	"full-client-sets-none-aside": keepWriting,
 	"aside-without-bound":         exceedSpan,
@@ -63,7 +94,7 @@ var outageStories = map[string]func(*testing.T) string{
 
 func TestOutageStories(t *testing.T) {
 	for name, play := range outageStories {
-		if wrong := play(t); wrong != "" {
+		if wrong := playBoth(t, play); wrong != "" {
 			t.Errorf("%s: %s", name, wrong)
 		}
 	}
@@ -84,9 +115,9 @@ func (o outage) goOn() string {
 }
 
 // keepWriting fills the client with cancelled transactions.
-func keepWriting(t *testing.T) string {
+func keepWriting(t *testing.T, withdrawable bool) string {
 	for _, shards := range [][]int{{2}, {0, 2}} {
-		o := newOutage(t)
+		o := newOutage(t, withdrawable)
 		o.loses, o.client.c.cfg.MaxOpen = lastShardDown, outageLimit
 		for i := range 2 * outageLimit {
 			o.write(fmt.Sprint("stuck", i), shards...)
@@ -94,7 +125,11 @@ func keepWriting(t *testing.T) string {
 		if wrong := o.goOn(); wrong != "" {
 			return wrong
 		}
-		if done := o.write("refused", shards...); done.Result != ResultOverloaded {
+		if withdrawable && len(shards) > 1 { // those were withdrawn, and take no places
+			if cause, down := o.client.c.Down(o.now, ClassWrite, 0, 2); !down || cause.Group != 2 {
+				return "a further write would not wait for the shard that is down"
+			}
+		} else if done := o.write("refused", shards...); done.Result != ResultOverloaded {
 			return fmt.Sprintf("a further write to the shard that is down: %v", done.Result)
 		}
 	}
@@ -102,8 +137,8 @@ func keepWriting(t *testing.T) string {
 }
 
 // exceedSpan sets a transaction aside at each shard in turn.
-func exceedSpan(t *testing.T) string {
-	o := newOutage(t)
+func exceedSpan(t *testing.T, withdrawable bool) string {
+	o := newOutage(t, withdrawable)
 	c := o.client.c
 	o.loses, c.cfg.MaxOpen, c.cfg.MaxSpan = func(*packet) bool { return true }, 1, 1
 	for shard := range 3 {
@@ -117,8 +152,8 @@ func exceedSpan(t *testing.T) string {
 }
 
 // returnWithLoss lets a shard return without its data, so that only the other one has the outcome.
-func returnWithLoss(t *testing.T) string {
-	o := newOutage(t)
+func returnWithLoss(t *testing.T, withdrawable bool) string {
+	o := newOutage(t, withdrawable)
 	o.loses = lastShardDown
 	id := o.write("stuck", 0, 2).ID
 	if wrong := o.goOn(); wrong != "" {
@@ -140,8 +175,8 @@ func returnWithLoss(t *testing.T) string {
 }
 
 // repeatVote lets a vote arrive only as the report that a read waits.
-func repeatVote(t *testing.T) string {
-	o := newOutage(t)
+func repeatVote(t *testing.T, withdrawable bool) string {
+	o := newOutage(t, withdrawable)
 	o.loses = lastShardDown
 	o.write("oldest", 0, 2) // it gets the reminders, whose answers are votes
 	o.loses = func(p *packet) bool {
@@ -168,6 +203,8 @@ const outageLimit = 4
 type outage struct {
 	*bank
 	client *bankClient
+	// withdrawable is false for transactions that have to wait for their shards.
+	withdrawable bool
 }
 
 func (o outage) keysAt(name string, shards []int) (keys []string) {
@@ -200,23 +237,23 @@ func (o outage) write(name string, shards ...int) Completion {
 	return o.call(func(token uint64) {
 		c := o.client.c
 		c.Commit(o.now, token, putWork(o.keysAt(name, shards)...))
-		for _, t := range c.launched.all() { // only those that cannot be withdrawn have to wait
-			t.withdrawal.offered = false
+		for _, t := range c.launched.all() {
+			t.withdrawal.offered = t.withdrawal.offered && o.withdrawable
 		}
 	})
 }
 
-func newOutage(t *testing.T) outage {
+func newOutage(t *testing.T, withdrawable bool) outage {
 	b := newBank(t, 0, 0, 0)
 	b.open(600*wire.Second, 1)
-	o, c := outage{b, b.clients[0]}, b.clients[0].c
+	o, c := outage{b, b.clients[0], withdrawable}, b.clients[0].c
 	o.client.left, c.cfg.MaxRecords = 0, outageLimit
 	o.write("sessions", 0, 1, 2)
 	return o
 }
 
-func playOutage(t *testing.T, stuck, later []int, packets int) string {
-	o := newOutage(t)
+func playOutage(t *testing.T, withdrawable bool, stuck, later []int, packets int) string {
+	o := newOutage(t, withdrawable)
 	b, c := o.bank, o.client.c
 	b.loses = func(p *packet) bool {
 		if p.target.Shard != 2 && p.asker != shardAddr(Target{Shard: 2}) {
