@@ -8,9 +8,9 @@ import (
 // operation is all that clients, leaders and replicas know about an [Operation]. The tests compare
 // each property with what evaluate does.
 type operation struct {
-	// level is the feature level from which on shards evaluate it. Below expiryLevel they ignore
-	// the expiry of such a write, even if they know expiry.
-	level, expiryLevel wire.Level
+	// level is the feature level from which on shards evaluate it. It is 0 if all shards that serve
+	// do. Package participant knows which of those old logs lack.
+	level wire.Level
 	// relative means that the new value depends on the old one, and keeps its expiry. It adds a
 	// number to the old value, appends to it, or does neither.
 	relative, adds, appends bool
@@ -29,35 +29,28 @@ var operations = [...]operation{
 		evaluate: evaluateSet,
 	},
 	OpAdd: {
-		level: feature.Operations, expiryLevel: feature.Whole,
 		relative: true, adds: true,
 		evaluate: evaluateAdd, sum: numberIn,
 	},
 	OpAppend: {
-		level:    feature.Operations,
 		relative: true, appends: true,
 		evaluate: evaluateAppend,
 	},
 	OpIfAbsent: {
-		level:    feature.Operations,
 		evaluate: evaluateIfAbsent,
 	},
 	OpIfEqual: {
-		level:    feature.Operations,
 		evaluate: evaluateIfEqual,
 	},
 	OpAddWithin: {
-		level:    feature.HotKeys,
 		relative: true, adds: true,
 		evaluate: evaluateWithin, sum: numberIn,
 	},
 	OpAddStrict: {
-		level:    feature.HotKeys,
 		relative: true, adds: true, strict: true,
 		evaluate: evaluateStrictAdd, sum: numberIn,
 	},
 	OpAppendStrict: {
-		level:    feature.HotKeys,
 		relative: true, appends: true, strict: true,
 		evaluate: evaluateStrictAppend, sum: lengthOf,
 	},
@@ -65,7 +58,6 @@ var operations = [...]operation{
 
 // unknownOperation stands for all other numbers, which anybody can send.
 var unknownOperation = operation{
-	level:    feature.Operations,
 	evaluate: func(Write, []byte, bool, Expiry) (Write, Failure) { return Write{}, FailureMalformed },
 }
 
@@ -76,24 +68,14 @@ func (o Operation) row() *operation {
 	return &unknownOperation
 }
 
-// Level returns the feature level from which on shards evaluate the operation. It is 0 for [OpSet].
+// Level returns the feature level from which on shards evaluate the operation. It is 0 if all
+// shards that serve do.
 func (o Operation) Level() wire.Level { return o.row().level }
-
-// Level returns the feature level from which on shards evaluate the operation of the write as
-// [Write.Evaluate] does. With an expiry that can be later than [Operation.Level]. It does not cover
-// the level from which on keys expire at all, because no client can make up for that one.
-func (w *Write) Level() wire.Level {
-	op := w.Op.row()
-	if w.Expiry != 0 {
-		return max(op.level, op.expiryLevel)
-	}
-	return op.level
-}
 
 // MissingLevel returns a feature level that an operation needs and a shard at a level lacks, or 0.
 func (w *Work) MissingLevel(level wire.Level) wire.Level {
 	for i := 0; level < feature.Newest && i < len(w.Writes); i++ {
-		if needed := w.Writes[i].Level(); needed > level {
+		if needed := w.Writes[i].Op.Level(); needed > level {
 			return needed
 		}
 	}

@@ -15,36 +15,27 @@ import (
 
 // Shards at these levels exist, so the levels get no further operation, and lose none.
 func TestANewOperationHasANewLevel(t *testing.T) {
-	fixed := map[Operation]wire.Level{
-		OpSet: 0, OpAdd: feature.Operations, OpAppend: feature.Operations, OpIfAbsent: feature.Operations, OpIfEqual: feature.Operations,
-		OpAddWithin: feature.HotKeys, OpAddStrict: feature.HotKeys, OpAppendStrict: feature.HotKeys,
-	}
-	taken := max(feature.Withdraw, feature.LastRelease)
+	const released = OpAppendStrict // the last operation of feature.Oldest
 	for i, row := range operations {
-		switch want, old := fixed[Operation(i)]; {
-		case old && row.level != want:
-			t.Errorf("operation %d has moved from level %d to %d", i, want, row.level)
-		case !old && row.level <= taken:
+		switch old := Operation(i) <= released; {
+		case old && row.level != 0:
+			t.Errorf("operation %d has moved to level %d", i, row.level)
+		case !old && row.level <= feature.LastRelease:
 			t.Errorf("operation %d has level %d, at which other versions do not know it: add a level", i, row.level)
-		case max(row.level, row.expiryLevel) > feature.Newest:
+		case row.level > feature.Newest:
 			t.Errorf("operation %d needs a level beyond feature.Newest", i)
 		}
 	}
 }
 
 func TestMissingLevel(t *testing.T) {
-	for i, row := range operations {
-		for expiry, needed := range []wire.Level{row.level, max(row.level, row.expiryLevel)} {
-			work := Work{Writes: []Write{{}, {Op: Operation(i), Expiry: Expiry(expiry)}}}
-			for level := range feature.Newest + 1 {
-				want := needed
-				if level >= needed {
-					want = 0
-				}
-				if got := work.MissingLevel(level); got != want {
-					t.Errorf("operation %d with expiry %d at level %d lacks level %d, want %d", i, expiry, level, got, want)
-				}
-			}
+	row := &operations[OpAppend]
+	row.level = feature.Newest // as for a new operation
+	defer func() { row.level = 0 }()
+	work := Work{Writes: []Write{{}, {Op: OpAppend}}}
+	for level, want := range map[wire.Level]wire.Level{feature.Newest - 1: feature.Newest, feature.Newest: 0} {
+		if got := work.MissingLevel(level); got != want {
+			t.Errorf("at level %d the work lacks level %d, want %d", level, got, want)
 		}
 	}
 }
@@ -232,7 +223,7 @@ func TestTheTableDoesNotAllocate(t *testing.T) {
 	value := []byte("v")
 	allocations := testing.AllocsPerRun(10, func() {
 		w := Write{Op: OpIfEqual, Value: value, Old: value}
-		if _, why := w.Evaluate(value, true, 0); why != 0 || w.Relative() || w.Level() == 0 {
+		if _, why := w.Evaluate(value, true, 0); why != 0 || w.Relative() || w.HasSum() {
 			t.Error(why)
 		}
 	})

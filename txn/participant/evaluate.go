@@ -55,11 +55,11 @@ func (r *Reader) evaluate(work *txn.Work, parts txn.Parts) evaluated {
 	}
 	for i := range e.writes {
 		w := &e.writes[i]
-		if w.Op.Level() > r.level {
+		if w.Op.Level() > r.level || meaning(r.level).lacksOperation(w.Op) {
 			return evaluated{key: w.Key, why: txn.FailureMalformed} // as in versions without it
 		}
-		if w.Level() > r.level {
-			w.Expiry = 0 // older versions ignore it
+		if meaning(r.level).ignoresExpiryOf(w.Op) {
+			w.Expiry = 0
 		}
 		now, found := r.store.Latest(w.Key)
 		expiry := txn.Expiry(now.Expires)

@@ -10,7 +10,7 @@ import (
 
 // Replay of old logs. No shard serves below [feature.Oldest]. But journals and backups have entries
 // of lower levels, and each must have the effect that it had when it was written. This file says
-// how those entries differ from today's. The levels of operations are in the table of package txn.
+// how those entries differ from today's.
 
 // meaning is what entries mean at a feature level. All its methods are false from [feature.Oldest]
 // on, so a reader of today's rules can skip the branches that they guard.
@@ -55,11 +55,21 @@ func (m meaning) lacksSums() bool { return m.before(feature.Sums) }
 // ignoresUnfinished: the low-water mark passes no unfinished transaction.
 func (m meaning) ignoresUnfinished() bool { return m.before(feature.Whole) }
 
+// ignoresExpiryOf: an addition gives no expiry to a key that it creates.
+func (m meaning) ignoresExpiryOf(op txn.Operation) bool {
+	return m.before(feature.Whole) && op == txn.OpAdd
+}
+
 // sparesNothing: a Sweep also deletes the keys of turns.
 func (m meaning) sparesNothing() bool { return m.before(feature.Turns) }
 
 // lacksHotKeys: a last Prepare only votes, and a Sweep does not name its keys.
 func (m meaning) lacksHotKeys() bool { return m.before(feature.HotKeys) }
+
+// lacksOperation: an addition with bounds and the strict operations are malformed.
+func (m meaning) lacksOperation(op txn.Operation) bool {
+	return m.before(feature.HotKeys) && (op == txn.OpAddWithin || op == txn.OpAddStrict || op == txn.OpAppendStrict)
+}
 
 // bindsAllVotes: no vote can be withdrawn.
 func (m meaning) bindsAllVotes() bool { return m.before(feature.Withdraw) }

@@ -5,6 +5,8 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -98,4 +100,64 @@ func namesALevel(e ast.Expr) bool {
 		return types.ExprString(e.X) == "feature"
 	}
 	return false
+}
+
+// No shard serves below feature.Oldest, so only the code for stored data may depend on such a
+// level.
+func TestOldLevelsAreOnlyForStoredData(t *testing.T) {
+	allowed := []string{
+		"txn/participant/replay.go",       // what old entries mean
+		"txn/leader/rollback/level.go",    // the raise of old data
+		"txn/leader/rollback/rollback.go", // its rollback after a power loss
+	}
+	old := levelsUpToOldest(t)
+	uses := map[string]bool{}
+	for _, name := range goFiles(t) {
+		if strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		syntax, err := parser.ParseFile(fset, name, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		path, _ := filepath.Rel(root, name) // the name begins with the root
+		path = filepath.ToSlash(path)
+		for n := range ast.Preorder(syntax) {
+			level, ok := n.(*ast.SelectorExpr)
+			if !ok || !namesALevel(level) || !slices.Contains(old, level.Sel.Name) {
+				continue
+			}
+			uses[path] = true
+			if !slices.Contains(allowed, path) {
+				t.Errorf("%v: every shard that serves has feature.%s: drop the check, or move it to %s", fset.Position(level.Pos()), level.Sel, allowed[0])
+			}
+		}
+	}
+	for _, path := range allowed {
+		if !uses[path] {
+			t.Errorf("%s names no old level: remove it from the list", path)
+		}
+	}
+}
+
+// levelsUpToOldest returns the names of the levels that all serving shards have, except First, with
+// which each new log begins.
+func levelsUpToOldest(t *testing.T) []string {
+	t.Helper()
+	syntax, err := parser.ParseFile(fset, filepath.Join(root, "internal/feature/feature.go"), nil, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string // in ascending order
+	for n := range ast.Preorder(syntax) {
+		switch spec, ok := n.(*ast.ValueSpec); {
+		case !ok:
+		case numbersALevel(spec):
+			names = append(names, spec.Names[0].Name)
+		case spec.Names[0].Name == "Oldest":
+			return names[1 : slices.Index(names, types.ExprString(spec.Values[0]))+1]
+		}
+	}
+	t.Fatal("package feature has no Oldest after its levels")
+	return nil
 }

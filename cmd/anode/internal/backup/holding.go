@@ -3,7 +3,6 @@ package backup
 import (
 	"slices"
 
-	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn/move"
 	"github.com/anodekv/anode/txn/participant"
@@ -25,7 +24,7 @@ type holding struct {
 func holdingOf(g wire.ShardID, head *participant.Staging) holding {
 	o := head.Ownership()
 	return holding{Entry: o.Entry(g), Offered: o.Out.Slots, Move: o.Out.Number, Target: o.Out.Target, Released: o.Out.Released != 0,
-		Unsure: head.Level() >= feature.Slots && o.Generation != head.Op().Generation()}
+		Unsure: head.SlotsInDoubt()}
 }
 
 func (h *holding) claim() *claim {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/participant"
@@ -33,7 +32,7 @@ func claimOf(id topology.ID, state *participant.Reader) claim {
 	return claim{
 		Entry:    o.Entry(wire.ShardID(id)),
 		released: release{o.Released(), o.Out.Number, o.Out.Target, o.Out.Time},
-		unsure:   state.Level() >= feature.Slots && o.Generation != state.Generation(),
+		unsure:   state.SlotsInDoubt(),
 	}
 }
 
