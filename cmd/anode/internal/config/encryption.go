@@ -8,8 +8,6 @@ import (
 	"os"
 	"slices"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/anodekv/anode/internal/hosts"
 	"github.com/anodekv/anode/internal/parse"
 	"github.com/anodekv/anode/internal/printable"
@@ -87,24 +85,4 @@ func (f *File) explainKeyFile(err error) error {
 	}
 	return fmt.Errorf("%w: copy it from another node or, for a new cluster, run: anode config keys > %s; "+
 		"for a cluster without keys, remove key-file, and write encryption: off", err, printable.Shell(string(f.KeyFile)))
-}
-
-// dropExampleKeyFile removes the example's line for the key file if there is a second one. Scripts
-// add their own line, because the example of earlier versions had none.
-func (s *source) dropExampleKeyFile(document *yaml.Node) {
-	if len(document.Content) != 1 || document.Content[0].Kind != yaml.MappingNode {
-		return
-	}
-	pairs, example, count := document.Content[0].Content, -1, 0
-	for i := 0; i+1 < len(pairs); i += 2 {
-		if pairs[i].Value == "key-file" {
-			if count++; pairs[i+1].Value == exampleKeyFile {
-				example = i
-			}
-		}
-	}
-	if count == 2 && example >= 0 {
-		s.warn("key-file is set twice, and line %d, which is from the example, is ignored: remove it", pairs[example].Line)
-		document.Content[0].Content = slices.Delete(pairs, example, example+2)
-	}
 }

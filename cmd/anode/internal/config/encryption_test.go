@@ -110,14 +110,8 @@ func TestScriptsAroundTheExample(t *testing.T) {
 		t.Fatal(err)
 	}
 	own := "key-file: " + write(t, "keys", goodKeys) + "\n"
-	for _, text := range []string{file + own, own + file} {
-		s, err := LoadNode(write(t, "anode.yaml", text), nil)
-		if err != nil || s.Server.Keys.Open() || len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "key-file is set twice") {
-			t.Errorf("with a line of its own: %q, %v", s.Warnings, err)
-		}
-	}
-	if _, err := load(t, good+own+own); err == nil {
-		t.Error("two lines that are not from the example are accepted")
+	if _, err := load(t, file+own); err == nil || !strings.Contains(err.Error(), "key-file") {
+		t.Errorf("with a second line: %v", err)
 	}
 	_, err = load(t, strings.Replace(file, exampleKeyFile, filepath.Join(t.TempDir(), "keys"), 1))
 	if err == nil || !strings.Contains(err.Error(), "run: anode config keys > ") {

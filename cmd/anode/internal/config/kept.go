@@ -56,7 +56,8 @@ func (f *File) kept() []kept {
 	}
 }
 
-// keptPath returns the file of a setting. Earlier versions read that of encryption, too.
+// keptPath returns the file of a setting. That of encryption has the name that the last release
+// gave it.
 func (f *File) keptPath(key string) string {
 	if key != "encryption" {
 		key = "setting-" + key

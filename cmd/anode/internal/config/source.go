@@ -47,7 +47,6 @@ func newSource(path string, flags map[string]string, known []string) (*source, e
 		root, err = s.parse(b)
 	}
 	if err == nil {
-		s.dropExampleKeyFile(root)
 		err = checkShape(root)
 	}
 	if err == nil {

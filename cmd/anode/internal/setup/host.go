@@ -112,7 +112,7 @@ func (h *Host) Write(ctx context.Context, dir string, group int) (newKeys bool, 
 	return newKeys, errors.Join(os.Rename(usedKeys, keys), os.Rename(stagedFile, file), fsync.Dir(dir))
 }
 
-// sameSettings compares two files without their comments. Earlier versions wrote the mode of
+// sameSettings compares two files without their comments. The last release wrote the mode of
 // encryption for a node that joins.
 func sameSettings(present, wanted string) bool {
 	have, unread := config.JSON(present)
