@@ -43,7 +43,7 @@ type ScanRequest struct {
 	Linearizable bool
 	// Ownership is the same as in [ReadRequest].
 	Ownership wire.Op
-	// KeysOnly leaves out the values. Older servers send them all the same.
+	// KeysOnly leaves out the values.
 	KeysOnly bool
 	// Asks, Small and Restore are the same as in [ReadRequest].
 	Asks    bool
@@ -78,7 +78,7 @@ type ScanReply struct {
 	// servers set neither.
 	Linearizable bool
 	Changed      wire.Op
-	// Bytes is the size of the counted keys and their values. Older servers leave it 0.
+	// Bytes is the size of the counted keys and their values.
 	Bytes uint64
 	// Terms are the same as in [ReadReply].
 	Terms []byte

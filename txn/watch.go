@@ -89,7 +89,7 @@ type WatchRequest struct {
 	Need Timestamp
 	// Ownership is the same as in [ReadRequest].
 	Ownership wire.Op
-	// Wait asks for a longer wait than [WatchWait]. Older servers ignore it.
+	// Wait asks for a longer wait than [WatchWait].
 	Wait wire.Duration
 }
 

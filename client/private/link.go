@@ -55,8 +55,7 @@ type Cluster interface {
 	// DeleteInSteps is DeletePrefix with a timeout for each request, or none if that is 0. It calls
 	// progress with the number of keys that each transaction has deleted.
 	DeleteInSteps(ctx context.Context, prefix string, timeout time.Duration, progress func(keys int)) error
-	// CountBytes is Count with the size of the keys and their values, which is -1 if a leader is
-	// too old to tell it.
+	// CountBytes is Count with the size of the keys and their values.
 	CountBytes(ctx context.Context, prefix string) (keys, bytes int64, err error)
 	// CountFrom is Count for all keys from start on.
 	CountFrom(ctx context.Context, start string) (int64, error)

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -42,11 +41,8 @@ Exit codes:
 				if n == 0 {
 					hintAtPattern(prefix)
 				}
-				switch {
-				case !withBytes:
+				if !withBytes {
 					return printResult(cmd, map[string]any{"keys": n}, "%d\n", n)
-				case bytes < 0:
-					return errors.New("a leader runs an older version of anode, which counts no bytes: upgrade all nodes, or leave out --bytes")
 				}
 				return printResult(cmd, map[string]any{"keys": n, "bytes": bytes}, "%d\t%d\n", n, bytes)
 			})

@@ -1,9 +1,6 @@
 package gossip
 
-import (
-	"github.com/anodekv/anode/internal/wire"
-	"github.com/anodekv/anode/txn/topology"
-)
+import "github.com/anodekv/anode/txn/topology"
 
 // bootstrap is how a node learns the bootstrap number of its cluster. This random number is drawn
 // once, when all nodes are started for the first time. The keys of all frames are derived from it,
@@ -52,15 +49,6 @@ func newBootstrap(number uint64, founds bool, others int, draw func() uint64) *b
 func (f *bootstrap) ask() {
 	for i := range f.others {
 		f.others[i].nonce = f.draw()
-	}
-}
-
-// askAgain makes a new question for each node that has answered. It is not for the bootstrap node.
-func (f *bootstrap) askAgain() {
-	for i := range f.others {
-		if f.others[i].nonce == 0 {
-			f.others[i].nonce = f.draw()
-		}
 	}
 }
 
@@ -142,39 +130,12 @@ func (f *bootstrap) conclude() {
 	f.ask()
 }
 
-// allBlank reports whether all other nodes answer, and know no number.
-func (c *Core) allBlank() bool {
-	for i := range c.peers {
-		if c.peers[i].answeredAt == never || c.peers[i].Missed > SomeMissed || c.bootstrap.others[i].number != 0 {
-			return false
-		}
-	}
-	return true
-}
-
-// oldBootstrapNode counts the rounds in which a bootstrap node of an earlier version has been told
-// that this node knows no number. Such a bootstrap node does not say who has taken part in the
-// bootstrap. But it needs two rounds in one run, and gets its answers only while no node knows a
-// number.
-type oldBootstrapNode struct {
-	run    wire.View // of its process
-	nonce  wire.Op   // of the last question
-	rounds int
-}
-
-func (o *oldBootstrapNode) asks(nonce wire.Op) {
-	if nonce != 0 && nonce != o.nonce {
-		o.nonce = nonce
-		o.rounds++
-	}
-}
-
 // beginMetadata begins the metadata when the bootstrap number has become known. drawn says that
 // this node has drawn it.
 func (c *Core) beginMetadata(drawn bool) {
 	c.claim.entries = silence{since: c.now}
 	c.known.Bootstrap = c.bootstrap.number
-	if drawn || c.oldBootstrapNode.rounds >= 2 {
+	if drawn {
 		c.known.AddBootstrapNode(c.claim.Self.Disk)
 	}
 	for i := 0; drawn && i < len(c.peers); i++ {

@@ -118,7 +118,7 @@ func (c *Core) askHolder() {
 	}
 }
 
-// hearHolder processes an answer from the address of the holder. An earlier version tells no name.
+// hearHolder processes an answer from the address of the holder.
 func (c *Core) hearHolder(reply *Message) {
 	h, got := &c.claim.holder, reply.News
 	if got.Proof != 0 {
@@ -126,5 +126,5 @@ func (c *Core) hearHolder(reply *Message) {
 		c.askHolder()
 		return
 	}
-	h.answers = uint64(reply.Chosen) == c.bootstrap.number && (got.Name == c.claim.Self.Name || got.Name == "" && h.entry.Disks == 0)
+	h.answers = uint64(reply.Chosen) == c.bootstrap.number && got.Name == c.claim.Self.Name
 }

@@ -23,7 +23,7 @@ func (c *Core) Update(add func(*metadata.Metadata) (news bool)) bool {
 
 // changed follows each change of the known entries.
 func (c *Core) changed() {
-	c.digest, c.earlierDigest = c.known.Digest(), c.known.EarlierDigest()
+	c.digest = c.known.Digest()
 	c.file.Metadata, c.ready.Save = c.known.Clone(), true
 }
 
@@ -38,7 +38,7 @@ func (c *Core) Command(now wire.Time, got *metadata.News) (answer *metadata.News
 // other entries. p is nil if nothing is known of the receiver.
 func (c *Core) newsFor(p *Peer) *metadata.News {
 	known := &c.file.Metadata
-	out := &metadata.News{Disk: c.claim.Self.Disk, Name: c.Name(), Unnumbered: c.cfg.Unnumbered, Digest: c.digest, EarlierDigest: c.earlierDigest}
+	out := &metadata.News{Disk: c.claim.Self.Disk, Name: c.Name(), Unnumbered: c.cfg.Unnumbered, Digest: c.digest, Filler: 1}
 	out.Metadata = metadata.Metadata{Bootstrap: known.Bootstrap, Layout: known.Layout}
 	if own, ok := known.Node(out.Name); ok && own.Disk == out.Disk {
 		out.Metadata.Nodes = []metadata.Node{own}
@@ -49,8 +49,6 @@ func (c *Core) newsFor(p *Peer) *metadata.News {
 	case p == nil:
 	case p.Missed > SomeMissed:
 		out.To = p.Name
-	case p.digest == 0 && p.earlierDigest != 0 && p.earlierDigest != out.EarlierDigest:
-		out.Metadata = known.Earlier()
 	case p.digest != 0 && p.digest != c.digest:
 		out.To, out.Metadata = p.Name, *known
 	default:
@@ -97,10 +95,10 @@ func (c *Core) supported(known *metadata.Metadata) bool {
 // differs reports whether a node of this bootstrap and layout answers, and has other entries.
 func (c *Core) differs(i int) bool {
 	p := &c.peers[i]
-	if p.earlierDigest == 0 || p.Missed > SomeMissed || c.bootstrap.others[i].number != c.bootstrap.number {
+	if p.digest == 0 || p.Missed > SomeMissed || c.bootstrap.others[i].number != c.bootstrap.number {
 		return false
 	}
-	return p.layout == c.known.Layout && p.digest != c.digest && (p.digest != 0 || p.earlierDigest != c.earlierDigest)
+	return p.layout == c.known.Layout && p.digest != c.digest
 }
 
 // Agrees reports whether each other node is silent, or has answered with the entries of the view.

@@ -8,8 +8,7 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// drawsNone is the view in the question of a node that will draw no bootstrap number. Earlier
-// versions send 0, and show that only by having a number.
+// drawsNone is the view in the question of a node that will draw no bootstrap number.
 const drawsNone wire.View = 1
 
 // ask asks other nodes for the bootstrap number. It goes on when all have the same number: the
@@ -116,15 +115,12 @@ func (c *Core) question(to wire.Addr, nonce, proof wire.Op, news *metadata.News)
 // answer answers a question. Only the base ports of nodes and proved addresses get news, which can
 // be larger than the question.
 func (c *Core) answer(wall int64, question *Message) {
+	if question.Bytes == 0 { // from a node that is too old to take part in a bootstrap
+		return
+	}
 	from, got := question.Addr, question.News
 	c.meet(from, got)
 	i := c.sender(question)
-	if i >= 0 && c.bootstrap.number == 0 && got.Disk == 0 && c.peers[i].Name == BootstrapNodeOf(c.cfg.Listed) {
-		if c.bootstrap.askAgain(); !c.allBlank() {
-			return // it asks again, and could not draw a number yet
-		}
-		c.oldBootstrapNode.asks(question.Op)
-	}
 	number, process := c.bootstrap.asked(question.View != drawsNone && got.Metadata.Bootstrap == 0)
 	reply := Message{Addr: from, Header: wire.Header{Kind: wire.KindBootstrapReply, View: wire.View(process), Op: question.Op, Chosen: wire.Op(number)}}
 	news := c.merge(got)
@@ -132,16 +128,15 @@ func (c *Core) answer(wall int64, question *Message) {
 		c.ready.Commands = append(c.ready.Commands, from)
 	}
 	switch known := i >= 0 && c.peers[i].Addr == from; {
-	case question.Bytes == 0:
 	case !known && !c.cfg.Proofs.Valid(from, wall, question.Chosen):
 		proof := &metadata.News{Proof: c.cfg.Proofs.For(from, wall)}
 		if len(wire.AppendValue(nil, proof))+c.cfg.Overhead <= question.Bytes { // it may have come in plaintext
 			reply.News = proof
 		}
-	case got.Disk == 0:
+	case got.Disk == 0: // a command
 		reply.News = c.answerCommand(got)
 	default:
-		reply.News = c.newsFor(&Peer{digest: got.Digest, earlierDigest: got.EarlierDigest})
+		reply.News = c.newsFor(&Peer{digest: got.Digest})
 	}
 	c.ready.Send = append(c.ready.Send, reply)
 	if i >= 0 && got.Disk != c.peers[i].disk && c.peers[i].Missed == 0 { // it is back, with another data directory
@@ -184,10 +179,7 @@ func (c *Core) learn(reply *Message) {
 	}
 	f.answered(uint64(reply.Op), theirs, uint64(reply.View))
 	p.Missed, p.answeredAt = 0, c.now
-	p.disk, p.digest, p.earlierDigest, p.layout = got.Disk, got.Digest, got.EarlierDigest, got.Metadata.Layout
-	if p.Name == BootstrapNodeOf(c.cfg.Listed) && c.oldBootstrapNode.run != reply.View {
-		c.oldBootstrapNode = oldBootstrapNode{run: reply.View}
-	}
+	p.disk, p.digest, p.layout = got.Disk, got.Digest, got.Metadata.Layout
 	if had == 0 && f.number != 0 {
 		c.beginMetadata(theirs == 0)
 	}

@@ -41,8 +41,8 @@ type Config struct {
 	// BootstrapWait is how long it listens for an existing cluster before it bootstraps one.
 	BootstrapWait wire.Duration
 	// Recalled: the bootstrap number was in the data directory. Unnumbered: a promise was there
-	// without one, so the cluster is not new. Keyless: the cluster has no keys.
-	Recalled, Unnumbered, Keyless bool
+	// without one, so the cluster is not new.
+	Recalled, Unnumbered bool
 	// Overhead is how many bytes encryption adds to its frames.
 	Overhead int
 	Proofs   wire.AddressProofs
@@ -86,21 +86,20 @@ type Core struct {
 	now, startedAt wire.Time
 	ready          Ready
 
-	// known has all entries, and digest and earlierDigest are theirs. file has a copy that never
+	// known has all entries, and digest is theirs. file has a copy that never
 	// changes, which messages share.
-	known                 metadata.Metadata
-	digest, earlierDigest uint64
-	file                  metadata.File
+	known  metadata.Metadata
+	digest uint64
+	file   metadata.File
 	// view is the latest one, and followed the one that the peers are from.
 	view, followed *View
 	// ballot is the highest one that a command has announced to this process.
 	ballot metadata.Ballot
 
-	bootstrap        *bootstrap
-	oldBootstrapNode oldBootstrapNode
-	listenUntil      wire.Time // the end of [Config.BootstrapWait]
-	unnumbered       bool      // another node has reported [Config.Unnumbered]
-	claim            claim
+	bootstrap   *bootstrap
+	listenUntil wire.Time // the end of [Config.BootstrapWait]
+	unnumbered  bool      // another node has reported [Config.Unnumbered]
+	claim       claim
 
 	peers     []Peer    // the other nodes, in the order of bootstrap.others
 	askAt     wire.Time // when they are to be asked again

@@ -34,8 +34,8 @@ type Peer struct {
 	often bool
 	// proof is what it wants to see before it gives its metadata.
 	proof wire.Op
-	// These are from its last answer, and 0 if it runs a version that lacks them.
-	disk, digest, earlierDigest, layout uint64
+	// These are from its last answer.
+	disk, digest, layout uint64
 	// told is the digest that this node had when it last asked.
 	told                uint64
 	askedAt, answeredAt wire.Time
@@ -202,11 +202,4 @@ const doubtTime = 2 * wire.Second
 func (c *Core) unconfirmed() bool {
 	return c.cfg.Recalled && c.now.Sub(c.startedAt) < doubtTime && c.majority() == 0 &&
 		slices.ContainsFunc(c.peers, func(p Peer) bool { return p.answeredAt == never })
-}
-
-// shuns reports whether a node is of another bootstrap, and would accept the frames of this one: it
-// runs an earlier version, in a cluster without keys.
-func (c *Core) shuns(i int) bool {
-	theirs := c.bootstrap.others[i].number
-	return c.cfg.Keyless && c.peers[i].disk == 0 && theirs != 0 && theirs != c.bootstrap.number
 }

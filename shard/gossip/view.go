@@ -20,8 +20,7 @@ type View struct {
 	// Topology has the nodes of the configuration first, in their order.
 	Topology topology.Topology
 	// Bases has the base port of each node of the topology. One that is not known is not valid.
-	// Addrs is the same without the nodes that are shunned.
-	Bases, Addrs map[string]wire.Addr
+	Bases map[string]wire.Addr
 	// Members has the addresses of all members, by shard and replica. A replica needs those of
 	// other shards too, because the participants of a transaction ask each other.
 	Members [][]wire.Addr
@@ -34,20 +33,16 @@ type View struct {
 func (c *Core) Stored(stored metadata.Metadata, digest uint64) *View {
 	v := &View{Metadata: stored, Digest: digest, Topology: stored.Topology(), Bases: map[string]wire.Addr{}}
 	c.locate(v)
-	v.Addrs = maps.Clone(v.Bases)
 	for i := range c.peers {
 		v.disks = append(v.disks, c.peers[i].disk)
-		if c.shuns(i) {
-			delete(v.Addrs, c.peers[i].Name)
-		}
 	}
-	if old := c.view; old.Digest == digest && maps.Equal(old.Bases, v.Bases) && maps.Equal(old.Addrs, v.Addrs) && slices.Equal(old.disks, v.disks) {
+	if old := c.view; old.Digest == digest && maps.Equal(old.Bases, v.Bases) && slices.Equal(old.disks, v.disks) {
 		return old
 	}
 	v.Members = make([][]wire.Addr, len(v.Topology.Groups))
 	for g, shard := range v.Topology.Groups {
 		for _, name := range shard.Members {
-			v.Members[g] = append(v.Members[g], ReplicaAt(v.Addrs[name], topology.ID(g)))
+			v.Members[g] = append(v.Members[g], ReplicaAt(v.Bases[name], topology.ID(g)))
 		}
 	}
 	c.view, c.askAt = v, never

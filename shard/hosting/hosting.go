@@ -37,8 +37,8 @@ type News struct {
 
 // NewsOf returns what the replica of a shard has to know, except for [News.Leader].
 func NewsOf(c *gossip.Core, v *gossip.View, id wire.ShardID) News {
-	nodes := make(map[string]wire.Addr, len(v.Addrs))
-	for name, base := range v.Addrs {
+	nodes := make(map[string]wire.Addr, len(v.Bases))
+	for name, base := range v.Bases {
 		nodes[name] = gossip.ReplicaAt(base, topology.ID(id))
 	}
 	return News{

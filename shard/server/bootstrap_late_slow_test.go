@@ -1,15 +1,12 @@
 package server_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -160,66 +157,6 @@ func TestSlowPingsDoNotHurryTheEndOfAClient(t *testing.T) {
 	if took := time.Since(began); took < 3*time.Second {
 		t.Errorf("it has ended after %v", took)
 	}
-}
-
-// A bootstrap node of an earlier version asks an empty node twice, but does not found a cluster
-// with it.
-func TestSlowTwoQuestionsOfAnEarlierVersionMakeNoBootstrapNode(t *testing.T) {
-	t.Parallel()
-	for _, restarts := range []bool{false, true} {
-		top := layOut(2, 1, 1)
-		top.Groups[0].Members = []string{"n1"}
-		c := newBriskCluster(t, top, wire.Keys{}, server.Memory)
-		old := c.startOld(c.portOf("n0", 0))
-		old.blank.Store(restarts) // otherwise its answers are lost
-		c.start("n1")
-		for _, nonce := range []uint64{1, 2} {
-			for range 5 {
-				old.send(c.portOf("n1", 0), wire.Header{Kind: wire.KindBootstrap, Op: wire.Op(nonce)})
-				time.Sleep(50 * time.Millisecond)
-			}
-			old.restarts.Add(1)
-		}
-		old.number.Store(7)
-		c.awaitDataLoss()
-	}
-}
-
-// A node goes on looking up the name of n3, and still shuns n2.
-func TestSlowAnUnresolvedNameDoesNotEndShunning(t *testing.T) {
-	t.Parallel()
-	c := newBriskCluster(t, layOut(4, 1, 3), wire.Keys{}, server.Memory)
-	ip, n0, n2 := c.portOf("n0", 0).Addr(), c.portOf("n0", 1), c.portOf("n2", 0)
-	c.topology.Nodes[3].Host = "host3"
-	var unknown atomic.Bool
-	var lookUps atomic.Int32
-	start := func(name string) {
-		cfg := c.config(name)
-		cfg.LookUp = func(_ context.Context, host string) (netip.Addr, error) {
-			if host == "host3" && unknown.Load() {
-				lookUps.Add(1)
-				return netip.Addr{}, errors.New("no such host")
-			}
-			return ip, nil
-		}
-		var err error
-		c.nodes[name], err = server.Start(t.Context(), cfg)
-		c.must(err)
-	}
-	c.each(c.namesBut(), start)
-	c.each(c.namesBut(), c.recovered)
-	number := c.nodes["n0"].Bootstrap()
-	c.each(c.namesBut(), c.stop)
-	unknown.Store(true)
-	c.startOld(n2).number.Store(number ^ 2)
-	member := c.startOld(c.portOf("n2", 1))
-	start("n0")
-	c.eventually("n0 has looked several times", func() bool { return lookUps.Load() >= 4 })
-	before := c.status("n0", 0).Counters.WrongSource
-	c.eventually("n0 rejects n2", func() bool {
-		member.send(n0, wire.Header{Kind: wire.KindReadIndexReply, Sender: 2})
-		return c.status("n0", 0).Counters.WrongSource > before
-	})
 }
 
 // n0 has a promise of a version without bootstrap numbers, and n1 has none.

@@ -247,7 +247,7 @@ func (n *Node) openOffload(ctx, run context.Context, native bool) error {
 // otherHosts returns the known addresses of all nodes but one.
 func otherHosts(v *gossip.View, self string) (peers []netip.Addr) {
 	for _, node := range v.Topology.Nodes {
-		if ip := v.Addrs[node.Name].Addr(); node.Name != self && ip.IsValid() {
+		if ip := v.Bases[node.Name].Addr(); node.Name != self && ip.IsValid() {
 			peers = append(peers, ip)
 		}
 	}

@@ -70,7 +70,7 @@ func (f *entries) begin(cfg gossip.Config, file metadata.File) {
 	}
 	cfg.Claim.Self, cfg.Claim.Reclaim = self, f.cfg.Reclaim
 	cfg.Listed, cfg.Seeds, cfg.BootstrapWait = f.cfg.Topology.Nodes, f.cfg.seeds(), wire.Duration(f.cfg.BootstrapWait)
-	cfg.Keyless, cfg.Resolved, cfg.Draw = f.cfg.Keys.Open(), f.names.ip, drawNumber
+	cfg.Resolved, cfg.Draw = f.names.ip, drawNumber
 	if f.cfg.Encryption != wire.EncryptionOff {
 		cfg.Overhead = seal.NodeOverhead
 	}

@@ -45,9 +45,9 @@ func (f *entries) logMoves(old, v *gossip.View) {
 }
 
 // replicaAddr returns where a node has its replica of a shard, as a member or as a learner. The
-// address is not valid while it is not known, or the node is shunned.
+// address is not valid while it is not known.
 func (n *Node) replicaAddr(name string, g topology.ID) wire.Addr {
-	return gossip.ReplicaAt(n.view().Addrs[name], g)
+	return gossip.ReplicaAt(n.view().Bases[name], g)
 }
 
 // logShards logs the shards that have come or gone, and those of this node whose slots have

@@ -13,7 +13,7 @@ func TestDigestsAreThoseOfReleases(t *testing.T) {
 	d := New(&topology.Topology{Cluster: 1, Map: topology.NewMap(2), Nodes: nodes, Groups: topology.Place(nodes, 2, 1)})
 	before := d.Digest()
 	d.SlotsPlanned = true
-	if got, want := [3]uint64{d.EarlierDigest(), before, d.Digest()}, [3]uint64{0xa80bf40bea3eb8cc, 0x3a8f16af7ea434a4, 0xf25ecd33ad2f4bae}; got != want {
+	if got, want := [2]uint64{before, d.Digest()}, [2]uint64{0x3a8f16af7ea434a4, 0xf25ecd33ad2f4bae}; got != want {
 		t.Errorf("digests %#v, want %#v", got, want)
 	}
 }

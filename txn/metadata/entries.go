@@ -17,7 +17,7 @@ import (
 type Node struct {
 	Name string
 	// Disks counts the data directories that have taken the name. While it is 0 the entry comes
-	// from a configuration file: the node has not started yet, or runs an earlier version.
+	// from a configuration file: the node has not started yet.
 	Disks uint32
 	// Disk is the ID of the data directory that holds the name, or 0.
 	Disk uint64

@@ -36,7 +36,7 @@ type Metadata struct {
 	BootstrapNodes []uint64
 	// Shards are in ascending order of ID. Metadata that is [Metadata.Complete] has all.
 	Shards []Shard
-	// Cluster and Map are those of the bootstrap. Earlier versions lack them, and all that follows.
+	// Cluster and Map are those of the bootstrap. Old files lack them, and all that follows.
 	Cluster uint64
 	Map     topology.Map
 	// Nodes are in ascending order of name. Removed ones stay.
@@ -62,8 +62,7 @@ func New(top *topology.Topology) Metadata {
 	return d
 }
 
-// Complete reports whether the metadata describes a cluster. The metadata of an earlier version
-// does not.
+// Complete reports whether the metadata describes a cluster. That of an old file does not.
 func (d *Metadata) Complete() bool {
 	if d.Cluster == 0 || d.Map.Shards == 0 || int64(len(d.Shards)) != int64(d.Map.Shards)+int64(len(d.Added)) {
 		return false
@@ -147,7 +146,7 @@ func (d *Metadata) Merge(other *Metadata) (news bool) {
 	d.SlotsPlanned = d.SlotsPlanned || other.SlotsPlanned
 	complete := d.Complete()
 	for _, s := range other.Shards {
-		if !complete || int64(s.ID) < int64(len(d.Shards)) { // an earlier version drops the additions
+		if !complete || int64(s.ID) < int64(len(d.Shards)) { // no shard comes without its addition
 			news = d.AddShard(s) || news
 		}
 	}
@@ -164,37 +163,13 @@ func (d *Metadata) Supersedes(configured *Metadata, disk uint64) bool {
 }
 
 // Digest is the same for metadata with the same entries. It is never 0. Until a plan names slots,
-// it is the digest of versions that know nothing of them.
+// it leaves their fields out, as the last release does.
 func (d *Metadata) Digest() uint64 {
 	if p := &d.Plan; !d.SlotsPlanned && !d.Resharded() && len(p.Slots) == 0 {
 		return max(1, xxhash.Sum64(fmt.Appendf(nil, "{%v %v %v %v %v %v %v {%v %v %v %v}}",
 			d.Bootstrap, d.Layout, d.BootstrapNodes, d.Shards, d.Cluster, d.Map, d.Nodes, p.Counter, p.ID, p.Members, p.Drained)))
 	}
 	return max(1, xxhash.Sum64(fmt.Appendf(nil, "%v", *d))) // an encoding would tell nil from empty
-}
-
-// Earlier returns the entries that a version without entries about nodes knows.
-func (d *Metadata) Earlier() Metadata {
-	served := slices.DeleteFunc(slices.Clone(d.Shards), func(s Shard) bool { return !s.Served })
-	return Metadata{Bootstrap: d.Bootstrap, Layout: d.Layout, BootstrapNodes: d.BootstrapNodes, Shards: served}
-}
-
-// EarlierDigest is the digest that a version without entries about nodes computes.
-func (d *Metadata) EarlierDigest() uint64 {
-	type entry struct {
-		ID     wire.ShardID
-		Epoch  wire.Epoch
-		Served bool
-	}
-	earlier := struct {
-		Bootstrap, Layout uint64
-		BootstrapNodes    []uint64
-		Shards            []entry
-	}{d.Bootstrap, d.Layout, append([]uint64{}, d.BootstrapNodes...), []entry{}}
-	for _, s := range d.Earlier().Shards {
-		earlier.Shards = append(earlier.Shards, entry{s.ID, s.Epoch, true})
-	}
-	return max(1, xxhash.Sum64(wire.AppendValue(nil, &earlier)))
 }
 
 // FileName is the name of the file in a data directory.
@@ -208,7 +183,7 @@ type File struct {
 	// Disk is the ID of the node's data directory, a random number.
 	Disk     uint64
 	Metadata Metadata
-	// Name is the name that the data directory has taken, if any. Earlier versions lack it.
+	// Name is the name that the data directory has taken, if any. Old files lack it.
 	Name string
 }
 

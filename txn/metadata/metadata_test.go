@@ -83,12 +83,12 @@ func wrongLayout() string {
 		disk   uint64
 		want   bool
 	}{
-		"a replaced disk":       {func(*Metadata) {}, other, true},
-		"a founder":             {func(*Metadata) {}, bootstrapNode, false},
-		"no shard has served":   {func(d *Metadata) { d.Shards[0].Served = false }, other, false},
-		"another founding":      {func(d *Metadata) { d.Bootstrap++ }, other, false},
-		"the same layout":       {func(d *Metadata) { d.Layout = 1 }, other, false},
-		"of an earlier version": {func(d *Metadata) { *d = d.Earlier() }, other, false},
+		"a replaced disk":     {func(*Metadata) {}, other, true},
+		"a founder":           {func(*Metadata) {}, bootstrapNode, false},
+		"no shard has served": {func(d *Metadata) { d.Shards[0].Served = false }, other, false},
+		"another founding":    {func(d *Metadata) { d.Bootstrap++ }, other, false},
+		"the same layout":     {func(d *Metadata) { d.Layout = 1 }, other, false},
+		"of an old file":      {func(d *Metadata) { *d = Metadata{Bootstrap: d.Bootstrap, Layout: d.Layout, Shards: d.Shards} }, other, false},
 	} {
 		theirs := Metadata{Bootstrap: 7, Layout: 2, BootstrapNodes: []uint64{bootstrapNode}, Cluster: 1, Shards: []Shard{{0, 0, true, []string{"a"}}}}
 		theirs.Map.Shards = 1

@@ -2,16 +2,15 @@ package metadata
 
 import "github.com/anodekv/anode/internal/wire"
 
-// News is the body of a question for the bootstrap number, and of its answer. The first versions
-// send none, and ignore it. Later ones know the fields up to Unnumbered.
+// News is the body of a question for the bootstrap number, and of its answer.
 //
 // The frames are sealed with the replica key of the key file. Entries count only in the bootstrap
 // that they name, and old ones change nothing, so a recorded frame does no harm.
 type News struct {
 	// Disk is the ID of the sender's data directory.
 	Disk uint64
-	// EarlierDigest is [Metadata.EarlierDigest] of the sender.
-	EarlierDigest uint64
+	// Filler must not be 0 in the news of a node, or the last release ignores its Digest.
+	Filler uint64
 	// Metadata is whole if the receiver is known to have another digest. Otherwise it has the
 	// bootstrap number, the layout, and the entry about the sender.
 	Metadata Metadata

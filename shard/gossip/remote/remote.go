@@ -38,13 +38,12 @@ const (
 
 // Errors of [Cluster.Read] and [Cluster.Publish].
 var (
-	ErrOld      = errors.New("the nodes that answer run a version whose members cannot change: upgrade all nodes")
+	ErrOld      = errors.New("the nodes that answer run a version that is too old: upgrade all nodes; see docs/upgrading.md")
 	ErrNoAnswer = errors.New("no node answers")
 
 	errNotBootstrapped = errors.New("the cluster is new and does not serve yet: start all of its nodes, each with the list of nodes, not with join alone")
 	errDoubtful        = errors.New("the node that answers may have the data directory of another founding of the cluster: ask another one")
 	errKey             = errors.New("a node accepts the client key, but not the replica key: use the key file of the nodes")
-	errNeedsUDP        = errors.New("a node that runs an older version takes this command only by UDP: upgrade it, or run the command where UDP reaches it")
 	errOtherKey        = errors.New("a node answers under another key: use the key file of the nodes")
 	errOff             = errors.New("a node whose encryption is off needs the replica key: use the key file of the nodes")
 	errDenied          = errors.New("denied: only an admin may plan or change the members of shards: use the key file of the nodes, or the credential of an admin")
@@ -70,8 +69,6 @@ type Presence uint8
 const (
 	// Silent: it has not. Perhaps another node has answered at its address.
 	Silent Presence = iota
-	// Old: a version without entries about nodes has answered at its address.
-	Old
 	// Answers: it has answered under its name. After [Cluster.Publish], it has the entries on disk.
 	Answers
 )
@@ -248,12 +245,8 @@ func (v *visit) failure() error {
 			ErrNoAnswer, strings.Join(v.Servers, ", "), strings.Replace(strings.ToUpper(v.Transport), "AUTO", "UDP or TCP", 1))
 	case errors.Is(v.why, baseport.ErrOtherKey):
 		return errOtherKey
-	case !errors.Is(v.why, errKey) || v.Transport == "udp":
-		return v.why
-	case v.Keys.Client.Zero(), v.base.Login() != nil:
-		return errNeedsUDP
 	}
-	return fmt.Errorf("%w; if it is theirs, %w", errKey, errNeedsUDP)
+	return v.why
 }
 
 // over reports whether no more answers are to be awaited.
@@ -337,9 +330,6 @@ func (v *visit) answered(t *target, reply *wire.Frame, bootstrap uint64) {
 	case got.Name == "":
 		if t.done = true; v.oldAt.IsZero() {
 			v.oldAt = time.Now()
-		}
-		if t.name != "" && v.state.Nodes[t.name] == Silent {
-			v.state.Nodes[t.name] = Old
 		}
 	case got.Metadata.Complete() && got.Metadata.Bootstrap == bootstrap:
 		if known.Bootstrap == 0 {

@@ -20,8 +20,8 @@ func (c *Client) AwaitLost(ctx context.Context, p Patience) (Losses, error) {
 	return c.awaitLosses(ctx, p)
 }
 
-// awaitReplicas waits until each replica of the node has loaded its data, because earlier versions
-// list no loss before that. Those that patience covers must then have found out whether their
+// awaitReplicas waits until each replica of the node has loaded its data, because it cannot
+// report a loss before that. Those that patience covers must then have found out whether their
 // shards serve.
 func (c *Client) awaitReplicas(ctx context.Context, patience Patience) error {
 	loaded := map[topology.ID]bool{}

@@ -30,7 +30,7 @@ type LostShard struct {
 }
 
 // Lost returns the lost shards that have a replica on the node. It leaves out replicas that do not
-// answer, which the status shows. A node of an earlier version fails instead.
+// answer, which the status shows.
 func (c *Client) Lost(ctx context.Context) (lost []LostShard, err error) {
 	var all admin.Losses
 	err = c.call(ctx, http.MethodGet, "/losses", nil, &all)

@@ -191,7 +191,6 @@ func lookAtTheLimit(t *testing.T) (wrong string) {
 	return wrong
 }
 
-// A node of an earlier version refuses to list its losses while any of its replicas loads.
 func TestOneShardWaitsForTheLoadOfAnotherAndNotForItsLeader(t *testing.T) {
 	other := func(status string) step {
 		const format = `{"replicas":[{"shard":1},{"shard":5,"status":%q}],"problems":[{"shard":5,"severity":"passing"}]}`

@@ -90,8 +90,7 @@ func (c *Client) look(ctx context.Context, p Patience) (Losses, error) {
 	return found, nil
 }
 
-// isNotReady reports whether a node of an earlier version could not ask all of its replicas. That
-// passes if one of them is new, or loads its data.
+// isNotReady reports whether a node cannot answer at the moment, as while it starts or is busy.
 func isNotReady(err error) bool {
 	refused, ok := errors.AsType[*refusal](err)
 	return ok && refused.code >= http.StatusInternalServerError
