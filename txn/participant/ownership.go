@@ -75,16 +75,9 @@ func (r *Reader) Ownership() *move.Ownership { return &r.own.Ownership }
 // Ownership describes which slots the state owns. It is known when the head has arrived.
 func (g *Staging) Ownership() *move.Ownership { return g.state.Ownership() }
 
-// SlotsInDoubt reports whether the shard has lost data, and does not know yet whether slots have
-// left it.
-func (r *Reader) SlotsInDoubt() bool { return slotsInDoubt(r.level, r.Ownership(), r.Generation()) }
-
-// SlotsInDoubt is [Reader.SlotsInDoubt]. It is known when the head has arrived.
-func (g *Staging) SlotsInDoubt() bool {
-	return slotsInDoubt(g.Level(), g.Ownership(), g.Op().Generation())
-}
-
-func slotsInDoubt(level wire.Level, o *move.Ownership, generation wire.Generation) bool {
+// SlotsInDoubt reports whether a shard at a level and in a generation has lost data, and does not
+// know yet whether slots have left it.
+func SlotsInDoubt(o *move.Ownership, level wire.Level, generation wire.Generation) bool {
 	return !meaning(level).hasFixedSlots() && o.Generation != generation
 }
 

@@ -24,7 +24,7 @@ type holding struct {
 func holdingOf(g wire.ShardID, head *participant.Staging) holding {
 	o := head.Ownership()
 	return holding{Entry: o.Entry(g), Offered: o.Out.Slots, Move: o.Out.Number, Target: o.Out.Target, Released: o.Out.Released != 0,
-		Unsure: head.SlotsInDoubt()}
+		Unsure: participant.SlotsInDoubt(o, head.Level(), head.Op().Generation())}
 }
 
 func (h *holding) claim() *claim {

@@ -32,7 +32,7 @@ func claimOf(id topology.ID, state *participant.Reader) claim {
 	return claim{
 		Entry:    o.Entry(wire.ShardID(id)),
 		released: release{o.Released(), o.Out.Number, o.Out.Target, o.Out.Time},
-		unsure:   state.SlotsInDoubt(),
+		unsure:   participant.SlotsInDoubt(o, state.Level(), state.Generation()),
 	}
 }
 
