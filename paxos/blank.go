@@ -16,7 +16,7 @@ func (c *Core) blank() bool {
 // resume continues the chain at a start.
 func (b *blankStart) resume(c *Core, before Incarnation) {
 	if c.formation.Epoch == 0 {
-		before = max(before, 1) // earlier versions name none
+		before = max(before, 1) // old promise files name none
 	}
 	s := c.cfg.Saved
 	if c.formation.Stage == Served && before+1 == c.incarnation && s != nil && !s.Damaged && s.last() == s.last().Generation().Base() {

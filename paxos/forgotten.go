@@ -25,8 +25,7 @@ func (l *Claim) beyond(v View, op Op) bool { return l.View > v || l.View == v &&
 // claims has what each replica has claimed to hold, as far as is known.
 type claims [wire.MaxReplicas]Claim
 
-// learn records what replicas have claimed according to another one, or to this one as leader. A
-// sender of an earlier version reports nothing.
+// learn records what replicas have claimed according to another one, or to this one as leader.
 func (known *claims) learn(m *members, all []Claim) {
 	for r := range min(len(all), m.size()) {
 		if all[r].beyond(known[r].View, known[r].Op) {

@@ -35,7 +35,7 @@ type Heartbeat struct {
 	Vector []Incarnation
 	// Claims has the last op that each replica holds in this view, as far as the leader knows.
 	Claims []Op
-	// Wall is the leader's own wall clock, or 0 from an older version.
+	// Wall is the leader's own wall clock.
 	Wall int64
 	// Write asks the followers to write their logs to disk up to this op, and then to send their
 	// echoes again. 0 asks for nothing.
@@ -62,13 +62,12 @@ type Echo struct {
 	// Level is the newest feature level that the sender knows and allows.
 	Level wire.Level
 	// Async: the sender acknowledges entries before its disk has them. OnDisk is then the last op
-	// of this view that its disk has. Older versions report neither.
+	// of this view that its disk has.
 	Async  bool
 	OnDisk Op
-	// Behind: the sender is not in step with the group. Older versions do not say.
+	// Behind: the sender is not in step with the group.
 	Behind bool
-	// Digest is the digest of the sender's state after the op Applied, which is 0 from older
-	// versions.
+	// Digest is the digest of the sender's state after the op Applied.
 	Applied Op
 	Digest  uint64
 	// Report says how well the sender would serve.
@@ -113,7 +112,7 @@ type ViewChange struct {
 	Wall       int64   // see [Echo]
 	Claims     []Claim // see [Suspect]
 	// Proposals are the commands that the sender has recorded in the view LastNormal, see
-	// proposals.go. Recorded has the time of each. Older members send no times.
+	// proposals.go. Recorded has the time of each. The last release sends no times.
 	Proposals [][]byte
 	Recorded  []int64
 }
@@ -146,7 +145,7 @@ type Fetch struct {
 	Offset uint64
 	Cursor []byte
 	Skip   int
-	// Room is the free memory of the sender, see [Core.SetRoom]. Older versions report none.
+	// Room is the free memory of the sender, see [Core.SetRoom].
 	Room int64
 	// Node, if set, names the node that is asked for chosen entries. Another node may have its
 	// address by now.

@@ -42,7 +42,7 @@ func (s *server) findScript(sha []byte) *script.Script {
 	return found
 }
 
-// flushScripts is SCRIPT FLUSH. Servers of earlier versions keep their scripts.
+// flushScripts is SCRIPT FLUSH.
 func (c *conn) flushScripts() {
 	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
 	defer cancel()

@@ -31,16 +31,15 @@ type ReadRequest struct {
 	ForUpdate bool
 	Age       wire.Duration
 	// Shared: the keys belong to several callers. The leader skips those that are locked or too
-	// large, and, unless the read is linearizable, those that are contended. Older servers do not.
+	// large, and, unless the read is linearizable, those that are contended.
 	Shared bool
 	// Ownership is the ownership version that the client knows of the shard. If the shard's slots
 	// have changed since, the request is refused with [ReasonWrongShard].
 	Ownership wire.Op
 	// Purpose, if not zero, makes a request without keys one about a turn or about old versions.
-	// Turn is the rank of the turn, and Stable and Written are its keys. Older servers answer as
-	// for any read without keys. With ForUpdate, the turn may begin while a key is locked.
-	// docs/design/concurrency.md describes turns. A request with Keys and a Turn accepts
-	// uncommitted values, see docs/design/hot-keys.md.
+	// Turn is the rank of the turn, and Stable and Written are its keys. With ForUpdate, the turn
+	// may begin while a key is locked. docs/design/concurrency.md describes turns. A request with
+	// Keys and a Turn accepts uncommitted values, see docs/design/hot-keys.md.
 	Purpose         uint8
 	Turn            uint64
 	Stable, Written []Range
@@ -73,8 +72,8 @@ type ReadReply struct {
 	Nonce  uint64
 	Values []Value
 	// Applied is the last op that the leader has applied. No op after Changed has written or
-	// deleted one of the keys. Both are 0 for reads of the past, and from older servers. Applied is
-	// also 0 if a power loss could take a value without the other shards' part of its transaction.
+	// deleted one of the keys. Both are 0 for reads of the past. Applied is also 0 if a power loss
+	// could take a value without the other shards' part of its transaction.
 	Applied, Changed wire.Op
 	// Skipped has the bit 1<<i if the value of key i of a shared read is missing.
 	Skipped uint64
@@ -283,7 +282,7 @@ type EarlyReply struct {
 	View         wire.View
 	Incarnations []wire.Incarnation
 	// Time is the latest timestamp that this leader's log can give to the commit or the vote. The
-	// client's next commits come after it. Older leaders send 0.
+	// client's next commits come after it.
 	Time Timestamp
 }
 

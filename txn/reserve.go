@@ -7,7 +7,7 @@ import (
 // The reserve lets a client work off data that has filled the memory. A consumer often has to
 // record a little before it can delete much. Its transaction asks for the shard's reserve by
 // deleting a reserved key of [ReserveKind]. Such keys never exist, so the request means nothing to
-// the log, or to a leader of an earlier version.
+// the log.
 const (
 	// ReserveKind is the second byte of the keys that ask for the reserve.
 	ReserveKind = 'r'

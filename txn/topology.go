@@ -28,7 +28,7 @@ type TopologyRequest struct {
 func TopologyDigest(body []byte) uint64 { return max(1, xxhash.Sum64(body)) }
 
 // TopologyReply answers a [TopologyRequest] with the present nodes and members, as far as the node
-// knows them. Older nodes send no epochs and no versions, which then count as zero.
+// knows them. Missing epochs and versions count as zero.
 type TopologyReply struct {
 	Topology topology.Topology
 	// Epochs has the epoch in which each of Topology.Shards has these members.

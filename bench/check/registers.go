@@ -243,8 +243,9 @@ func (c *checker) checkPiece(k *keyHistory, ops []registerOp, initial int32, dea
 		c.f.add(Undecided, nil, "key %q: no time left to check it", k.name)
 		return false
 	}
-	// A blind write without an end fits after all other operations. So an order without these writes
-	// proves one with them. The search would try them first, and with dozens of them never end.
+	// A blind write without an end fits after all other operations. So an order without these
+	// writes proves one with them. The search would try them first, and with dozens of them never
+	// end.
 	bounded := slices.DeleteFunc(slices.Clone(ops), func(op registerOp) bool { return !op.reads && op.end == math.MaxInt64 })
 	if len(bounded) < len(ops) && porcupine.CheckOperationsTimeout(register(initial), porcupineOps(bounded), left) == porcupine.Ok {
 		return true

@@ -145,7 +145,7 @@ func (c *dualConn) HasRoom(to wire.Addr, bytes int) bool {
 }
 
 // takesHashed reports whether a datagram goes to a connection whose ends have agreed on
-// [wire.FlagHashed]. If the peer is replaced by an older version first, the frame is lost.
+// [wire.FlagHashed]. If the peer is replaced by one without that feature first, the frame is lost.
 func (c *dualConn) takesHashed(d Datagram) bool {
 	c.streams.mu.Lock()
 	defer c.streams.mu.Unlock()

@@ -41,7 +41,7 @@ const (
 )
 
 // The View of a hello has a bit for each feature that the opener offers, and that of the welcome
-// those that both ends have. Versions without features send 0 and ignore the field.
+// those that both ends have. A processor without the instructions for the hash offers none.
 const featureHashed wire.View = 1 << 0 // frames may have wire.FlagHashed
 
 var challengeMagic = [4]byte{'a', 'n', 's', 't'}

@@ -16,7 +16,7 @@ import (
 // Path is what a Conn knows about the path to a peer.
 type Path struct {
 	// Bytes is the size of the largest datagram that is sent whole. Larger ones are cut into
-	// pieces. A peer that answers no probes may be an earlier version, and has no limit.
+	// pieces. A peer that answers no probes has no limit.
 	Bytes int
 	// Settled is set if the peer answers probes, and the search for Bytes has ended.
 	Settled bool

@@ -11,8 +11,8 @@ import (
 )
 
 // sendWhole sends a datagram without IP fragments. It reports false if the route does not allow
-// that. Calls must not overlap. Other datagrams may still be fragmented, because earlier versions
-// know no pieces. One that is sent at the same moment by another goroutine is lost instead.
+// that. Calls must not overlap. Other datagrams may still be fragmented, because a silent peer gets
+// them whole. One that is sent at the same moment by another goroutine is lost instead.
 func (c *udpConn) sendWhole(to wire.Addr, data []byte) (fits bool) {
 	c.open.RLock()
 	defer c.open.RUnlock()

@@ -14,7 +14,7 @@ import (
 //
 // A tunnel may have to carry the login. Until then a client does not know whether its secret is
 // the client key or a user's credential, so its hello has a MAC for each case. The second one is in
-// the body, which earlier versions ignore:
+// the body:
 //
 //	0               8                          16
 //	| credential ID | MAC under the tunnel key | zero |

@@ -12,7 +12,7 @@ import "github.com/anodekv/anode/internal/wire"
 const clientMemory = 256
 
 // ClientMark returns the Header.Incarnation of a request whose client is nearer to some members.
-// Older nodes only see that it is at least [wire.FollowsSlots].
+// It is never below [wire.FollowsSlots].
 func ClientMark(nearer Set) wire.Incarnation { return wire.FollowsSlots | wire.Incarnation(nearer)<<1 }
 
 // whereabouts counts the recent requests at a leader.

@@ -33,7 +33,7 @@ func (c Cause) String() string {
 	return [causes]string{"none", "distance", "latency", "loss", "processor", "disk", "clients"}[c]
 }
 
-// Report is what a member tells its leader about itself. Older versions report nothing.
+// Report is what a member tells its leader about itself.
 type Report struct {
 	// Least and Most bound its delay. Least leaves out the worst moments, and all that load can
 	// explain. Most includes both, and is 0 unless the member has probed for a whole window.

@@ -37,7 +37,7 @@ func (s *diagnosis) othersCopy() bool {
 // copied says how far a snapshot has come, and how long the rest takes at the speed so far.
 func (s *diagnosis) copied() string {
 	c := &s.Presence.Copy
-	if c.Size <= c.Bytes { // the size is an estimate, and older versions tell none
+	if c.Size <= c.Bytes { // the size is an estimate
 		return fmt.Sprintf("%d MB so far", c.Bytes/1e6)
 	}
 	left := time.Duration(float64(s.Now.Sub(c.Began)) * float64(c.Size-c.Bytes) / float64(c.Bytes))

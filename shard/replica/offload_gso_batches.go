@@ -14,7 +14,7 @@ import (
 // network that loses packets. They are sent only while entries travel as GSO batches, because
 // pieces make the receiver's system join packets.
 //
-// A question about GSO batches has Header.Op set to aboutGSOBatches, which older versions ignore.
+// A question about GSO batches has Header.Op set to aboutGSOBatches.
 const aboutGSOBatches wire.Op = 1
 
 // gsoBatchTest returns a test that leaves as a GSO batch for some members, if GSO batches reach

@@ -17,7 +17,7 @@ import (
 //
 // As in the other tests, only a report without progress is a miss. A round has a test only if a
 // client has asked for the offload since the last one, so other shards send nothing. Questions and
-// reports are read-index replies with a body, which older versions ignore.
+// reports are read-index replies with a body.
 
 // readReport is the body of a report. A question has a whole frame.
 var readReport = []byte{0}

@@ -83,9 +83,8 @@ words:
 	return set, nil
 }
 
-// MarshalText is like String, but ignores [OffloadRead]: programs of earlier versions fail on a
-// name that they do not know. So "all" stands for the other three. [OffloadStats.Reads] has the
-// rest.
+// MarshalText is like String, but ignores [OffloadRead]: in the JSON of the last release, "all"
+// stands for the other three. [OffloadStats.Reads] has the rest.
 func (o Offloads) MarshalText() ([]byte, error) {
 	if o |= OffloadRead; o != AllOffloads {
 		o &^= OffloadRead

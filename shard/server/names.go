@@ -28,7 +28,7 @@ const (
 )
 
 // names has what the name service has said about hosts. Nodes tell each other their addresses, so
-// names matter only until two nodes have met, and for nodes of earlier versions.
+// names matter only until two nodes have met.
 type names struct {
 	resolver hosts.Resolver
 

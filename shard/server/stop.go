@@ -59,8 +59,9 @@ func (n *Node) AwaitStop(ctx context.Context, report func(string)) {
 	}
 }
 
-// stopTurn returns the place of the node among those that stop together. Earlier versions take it
-// from the configuration. Once the layout has changed, the files may differ, and the names decide.
+// stopTurn returns the place of the node among those that stop together. At first it comes from the
+// configuration, as in the last release. Once the layout has changed, the files may differ, and the
+// names decide.
 func (n *Node) stopTurn() uint32 {
 	v := n.view()
 	if v.Metadata.Resharded() || slices.ContainsFunc(v.Metadata.Shards, func(s metadata.Shard) bool { return s.Epoch.Configuration() > 0 }) {

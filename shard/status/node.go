@@ -51,11 +51,10 @@ type Node struct {
 	UnusedHosts []string
 	// Shares are by shard, once a plan has named slots. They include the shards that it adds.
 	Shares []Share
-	// LossWindow is the loss window of durability async. It is 0 with any other durability, and
-	// from older versions.
+	// LossWindow is the loss window of durability async. It is 0 with any other durability.
 	LossWindow wire.Duration
 	// Backup is the state of the node's backup: none, recent or stopped. It is empty if that is not
-	// known, as from older versions.
+	// known.
 	Backup string
 	// Clients and BusyKeys have the most load at the shards that the node leads. They are those
 	// that the user who asks may know of.

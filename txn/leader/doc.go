@@ -30,8 +30,7 @@
 // # Disks
 //
 // While answers wait for disks (hold.go), the leader asks f followers for a write every 10 ms, and
-// at once if somebody waits for the locks. Members with sync or memory, or of an older version,
-// count what they acknowledge, so the rule needs no feature level.
+// at once if somebody waits for the locks. Members with sync or memory count what they acknowledge.
 //
 // # Clients that misbehave
 //

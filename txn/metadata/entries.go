@@ -112,8 +112,8 @@ type Shard struct {
 	Epoch wire.Epoch
 	// Served: the shard has served in the epoch.
 	Served bool
-	// Members are the names of the nodes in this epoch, by replica number. Earlier versions lack
-	// them. An entry without them counts only while the shard has the members of its bootstrap.
+	// Members are the names of the nodes in this epoch, by replica number. Old files lack them. An
+	// entry without them counts only while the shard has the members of its bootstrap.
 	Members []string
 }
 
@@ -202,8 +202,8 @@ type Plan struct {
 	Slots []slots.Set
 }
 
-// AddPlan adds a plan, and reports whether it is news. An earlier version passes a plan on without
-// its slots.
+// AddPlan adds a plan, and reports whether it is news. An old file may have a plan without its
+// slots.
 func (d *Metadata) AddPlan(p Plan) bool {
 	if cmp.Or(cmp.Compare(p.Counter, d.Plan.Counter), cmp.Compare(p.ID, d.Plan.ID), cmp.Compare(len(p.Slots), len(d.Plan.Slots))) <= 0 {
 		return false

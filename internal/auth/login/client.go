@@ -185,8 +185,7 @@ func (c *Client) usable(g *Grant, byAlso bool) bool {
 	case c.cipher != nil: // the sessions belong to the credential
 		return id == c.grant.Login.Ticket.Credential
 	}
-	// A node that is off prompts nobody. So that was forged, and there may be older nodes, which
-	// could not read this client.
+	// A node that is off prompts nobody. So that was forged.
 	return id != 0 || g.Mode != wire.EncryptionOff
 }
 
@@ -194,8 +193,8 @@ func (c *Client) usable(g *Grant, byAlso bool) bool {
 // about a request in plaintext if that is nil.
 func Outdates(h *wire.Header, c *seal.Cipher) bool { return uint64(h.Op) == c.Keys().Ticket().Random }
 
-// ModeOf returns the mode of the node that has sent an answer from its base port. Versions without
-// encryption leave the field zero, which is off. A Challenge repeats no nonce, so it may be old.
+// ModeOf returns the mode of the node that has sent an answer from its base port. A Challenge
+// repeats no nonce, so it may be old.
 func ModeOf(h *wire.Header) wire.Encryption { return wire.Encryption(min(h.Shard, 255)) }
 
 // SetMode is the node's counterpart of [ModeOf].

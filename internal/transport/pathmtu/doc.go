@@ -6,8 +6,8 @@
 // of that size. While large datagrams are sent, the size is probed again and again. It is given up
 // if the peer answers small probes and no large one, so a dead peer costs no size.
 //
-// Earlier versions answer no probes and know no pieces. So a peer that answers no probe at all gets
-// its datagrams whole.
+// A peer that answers no probe at all gets its datagrams whole. So a member that is down does not
+// limit the batches of its shard, which must fit the narrowest path.
 //
 // Probes and pieces have no MAC. The answer to a probe repeats a random number and is no larger
 // than the probe. The frames in a datagram are verified after its pieces have been joined.

@@ -45,5 +45,5 @@ func (t *gsoBatches) answered(number wire.Op) {
 // GSOBatches reports whether GSO batches reach a peer. It sends no probe.
 func (ps *Paths) GSOBatches(now wire.Time, to wire.Addr) bool {
 	p := ps.find(to)
-	return p != nil && p.gsoBatches.arrive && p.Settled && !p.mayBeOld(now)
+	return p != nil && p.gsoBatches.arrive && p.Settled && !p.longSilent(now)
 }

@@ -21,7 +21,7 @@ func TestGSOBatchesAreUsedOnlyWhileTheirProbesArrive(t *testing.T) {
 			return fate != "refused"
 		}
 		if l.busy(wire.Second); l.deaf {
-			l.busy(times.ReplacedAfter)
+			l.busy(times.KnownSilentAfter)
 		}
 		if got := l.sender.GSOBatches(l.now, there); got != (fate == "whole") {
 			t.Errorf("trains that are %s are used: %v", fate, got)

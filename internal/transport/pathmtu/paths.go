@@ -86,7 +86,7 @@ func (ps *Paths) use(now wire.Time, to wire.Addr, bytes int, client bool) Path {
 	if p.probe.size == 0 && (now >= p.raiseAt || bytes > Floor && now >= p.checkAt) {
 		ps.check(now, p)
 	}
-	if p.mayBeOld(now) {
+	if p.longSilent(now) {
 		return Path{Bytes: math.MaxInt}
 	}
 	return p.Path

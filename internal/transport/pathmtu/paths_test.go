@@ -137,12 +137,12 @@ func TestLossAndPausesCostNoSize(t *testing.T) {
 	}
 }
 
-// An earlier version knows no pieces. It may be there from the start, or replace a newer one.
+// The peer may be silent from the start, or fall silent later.
 func TestAPeerThatAnswersNoProbeGetsWholeDatagrams(t *testing.T) {
 	l := newLink(8972, 1472)
 	for range 2 {
 		l.deaf = true
-		l.busy(times.ReplacedAfter + wire.Second)
+		l.busy(times.KnownSilentAfter + wire.Second)
 		l.sentBytes = 0
 		if sizes := l.busy(5 * wire.Second); slices.Min(sizes) < MaxCut || l.sentBytes > 1000 {
 			t.Errorf("while it is silent: %v, and %d bytes of probes", sizes, l.sentBytes)

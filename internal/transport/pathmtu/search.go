@@ -18,13 +18,13 @@ const maxMisses = 5
 type timing struct {
 	// checkEvery is how often the size is probed while large datagrams are sent.
 	checkEvery wire.Duration
-	// oldAfter is how long a new peer must be silent until it may be an earlier version.
-	oldAfter wire.Duration
+	// silentAfter is how long a new peer must be silent until its path has no limit.
+	silentAfter wire.Duration
 }
 
 var (
-	nodeTiming   = timing{checkEvery: times.NodeCheckEvery, oldAfter: times.NodeOldAfter}
-	clientTiming = timing{checkEvery: times.ClientCheckEvery, oldAfter: times.ClientOldAfter}
+	nodeTiming   = timing{checkEvery: times.NodeCheckEvery, silentAfter: times.NodeSilentAfter}
+	clientTiming = timing{checkEvery: times.ClientCheckEvery, silentAfter: times.ClientSilentAfter}
 )
 
 // path is the search for the size of one path. It tries the largest size first, which most paths
@@ -63,11 +63,11 @@ type probe struct {
 	due            wire.Time
 }
 
-// mayBeOld reports whether the peer has been silent for so long that it may know no probes.
-func (p *path) mayBeOld(now wire.Time) bool {
-	limit := p.timing.oldAfter
+// longSilent reports whether the peer has been silent for so long that its path has no limit.
+func (p *path) longSilent(now wire.Time) bool {
+	limit := p.timing.silentAfter
 	if p.known {
-		limit = times.ReplacedAfter
+		limit = times.KnownSilentAfter
 	}
 	return p.silent && now.Sub(p.askedAt) >= limit
 }

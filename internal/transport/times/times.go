@@ -103,13 +103,12 @@ const (
 	// are sent.
 	NodeCheckEvery   = 250 * millisecond
 	ClientCheckEvery = second
-	// NodeOldAfter and ClientOldAfter are how long a new peer must be silent until it may be an
-	// earlier version.
-	NodeOldAfter   = second
-	ClientOldAfter = 100 * millisecond
-	// ReplacedAfter is how long a peer that has answered before must be silent until it may have
-	// been replaced by an earlier version.
-	ReplacedAfter = 3 * second
+	// NodeSilentAfter and ClientSilentAfter are how long a new peer must be silent until its path
+	// has no limit.
+	NodeSilentAfter   = second
+	ClientSilentAfter = 100 * millisecond
+	// KnownSilentAfter is the same for a peer that has answered before.
+	KnownSilentAfter = 3 * second
 	// RaiseEvery is how often to try for a larger size. A path that is not used for so long is no
 	// longer probed.
 	RaiseEvery = 10 * second

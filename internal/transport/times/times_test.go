@@ -22,8 +22,8 @@ func TestRelations(t *testing.T) {
 		{"a far port answers a repeated probe before it is suspected", Resend + farthest, Silent},
 		{"a follower counts as alive between two heartbeats", 2 * time.Duration(log.DefaultHeartbeat), HeardFor},
 		{"a far peer answers the first probe of its path", farthest, FirstProbeWait},
-		{"one lost probe makes no peer an earlier version", FirstProbeWait + farthest, ClientOldAfter},
-		{"a known peer gets several probes before it counts as replaced", 4 * LongestProbeWait, ReplacedAfter},
+		{"one lost probe makes no peer silent", FirstProbeWait + farthest, ClientSilentAfter},
+		{"a known peer gets several probes before it counts as silent", 4 * LongestProbeWait, KnownSilentAfter},
 		{"a path that is still probed is not forgotten", RaiseEvery, ForgetPathAfter},
 	} {
 		if r.shorter >= r.longer {

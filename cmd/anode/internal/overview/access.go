@@ -11,7 +11,7 @@ import (
 	"github.com/anodekv/anode/shard/status"
 )
 
-// accessOf returns what a node reports about its clients. Earlier versions do not encrypt.
+// accessOf returns what a node reports about its clients. Without a mode, encryption is off.
 func accessOf(r *status.Node) *admin.AccessStatus {
 	return &admin.AccessStatus{
 		Encryption: cmp.Or(r.Encryption, wire.EncryptionOff.String()), ClearClients: r.ClearClients, ClearHosts: r.ClearHosts,
