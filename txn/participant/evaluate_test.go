@@ -131,14 +131,16 @@ func TestEachOperationWaitsForItsLevel(t *testing.T) {
 }
 
 func evaluatedTooEarly(t *testing.T) string {
+	old := map[txn.Operation]wire.Level{txn.OpAddWithin: feature.HotKeys, txn.OpAddStrict: feature.HotKeys, txn.OpAppendStrict: feature.HotKeys}
 	for op := range txn.Operation(math.MaxUint8) {
-		if op.Level() <= feature.Operations {
+		from := max(old[op], op.Level())
+		if from == 0 {
 			continue
 		}
 		w := txn.AddWithin(1, 0, 1)
 		w.Key, w.Op = []byte("n"), op
 		_, want := w.Evaluate(nil, false, 0)
-		for level, want := range map[wire.Level]txn.Failure{op.Level() - 1: txn.FailureMalformed, op.Level(): want} {
+		for level, want := range map[wire.Level]txn.Failure{from - 1: txn.FailureMalformed, from: want} {
 			o := newOne(t)
 			o.log(Encode(wire.KindLevel, enc(&twopc.Level{To: level})))
 			if r := o.do(wire.KindSubmit, submit(1, txn.Work{Writes: []txn.Write{w}})); r.Failure != want {
