@@ -47,7 +47,7 @@ func newRead(f *family, tag readcache.Tag) cachedRead {
 }
 
 func (r *cachedRead) key(c *Config) wire.Key {
-	if r.ticket.Clear() {
+	if r.ticket.Plaintext() {
 		return wire.NewKey(c.ClientKey)
 	}
 	return sealing.NoteKey(sealing.TicketKey(wire.NewKey(c.NoteMaster), r.ticket), c.Bootstrap)
@@ -57,7 +57,7 @@ func (r *cachedRead) frame(c *Config) wire.Frame {
 	proofs := wire.NewAddressProofs(wire.NewKey(c.ProofKey))
 	f := wire.Frame{Header: wire.Header{Kind: wire.KindCachedRead, Cluster: c.Cluster, Shard: testShard, Sender: wire.ClientSender,
 		Chosen: proofs.InStep(r.from, r.step)}, Body: r.Head.Append(nil)}
-	if !r.ticket.Clear() {
+	if !r.ticket.Plaintext() {
 		sealing.MaskTag(r.key(c), f.Body)
 		f.Flags = wire.FlagEncrypted
 		f.Body = binary.LittleEndian.AppendUint64(f.Body, uint64(r.ticket.Credential))
@@ -79,7 +79,7 @@ func (r *cachedRead) open(c *Config, datagram []byte) []byte {
 	if err != nil || f.Kind != wire.KindCachedReply || !r.key(c).Verify(raw) {
 		return nil
 	}
-	if !r.ticket.Clear() {
+	if !r.ticket.Plaintext() {
 		f.Body = f.Body[:len(f.Body)-sealing.SignedOverhead]
 		sealing.MaskAnswer(r.key(c), f.Body)
 	}

@@ -73,7 +73,7 @@ func (t *Txn) readInNewTurn(ctx context.Context, op string, hot, keys []string) 
 	r := t.contention.attempt
 	w := r.contend()
 	t.contention.turn = &w.ownTurn
-	w.plan(turn.ForRun, w.policy.Length())
+	w.plan(turn.ForAttempt, w.policy.Length())
 	for _, key := range hot {
 		w.addKey(key, true, true)
 	}

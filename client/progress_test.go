@@ -168,7 +168,7 @@ var scenes = []struct {
 		s.on(1, func(*fakeShard) { expect(n == 1 && err == nil && locked, n, err, locked) })
 	}},
 	{"a writer takes a turn, and then extends it", "turn-never-extended", func(s *scene) {
-		turns := s.requests(int(s.db.ShardOf("{t}")), turn.ForRun)
+		turns := s.requests(int(s.db.ShardOf("{t}")), turn.ForAttempt)
 		err := s.db.Update(s.ctx, func(ctx context.Context, tx *client.Txn) error {
 			s.runs++
 			key := fmt.Sprint("{t}", s.runs)
@@ -202,7 +202,7 @@ var scenes = []struct {
 		hot := s.keyAt(0, "hot")
 		s.on(0, func(g *fakeShard) {
 			g.watch = func(fr wire.Frame) { // another client has a turn when the first Prepare comes
-				r, p := txn.ReadRequest{Nonce: 1, Turn: math.MaxInt64, Purpose: turn.ForRun, Stable: turn.Spans{turn.Key([]byte(hot))}}, twopc.Prepare{}
+				r, p := txn.ReadRequest{Nonce: 1, Turn: math.MaxInt64, Purpose: turn.ForAttempt, Stable: turn.Spans{turn.Key([]byte(hot))}}, twopc.Prepare{}
 				if fr.Kind == wire.KindPrepare && twopc.PrepareBody.Decode(fr.Body, &p) == nil && p.Turn == 0 {
 					g.Request(clock(), netip.MustParseAddrPort("10.0.9.9:1"), wire.KindRead, txn.ReadRequestBody.Append(nil, &r))
 				}

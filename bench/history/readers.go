@@ -40,7 +40,7 @@ func (l *Load) read(ctx context.Context) {
 			l.readSeries(ctx, w)
 		}
 		t := tallyOf(w.DB)
-		t.ReaderReads, t.ReaderHits = t.FastReads+t.LongReads, t.CachedReads
+		t.ReaderReads, t.ReaderHits = t.FastReads+t.SlowReads, t.CachedReads
 		l.count(t)
 		_ = w.DB.Close()
 	}

@@ -232,9 +232,9 @@ func (c *capture) allFound(all *traffic) (err error) {
 	return err
 }
 
-// bodiesInClear are the kinds that need no encryption. They carry handshakes, padding, parts of
+// bodiesInPlaintext are the kinds that need no encryption. They carry handshakes, padding, parts of
 // other frames, or the digest of a layout before a login.
-var bodiesInClear = []wire.Kind{wire.KindLogin, wire.KindLoginReply, wire.KindHello, wire.KindWelcome, wire.KindClientHello,
+var bodiesInPlaintext = []wire.Kind{wire.KindLogin, wire.KindLoginReply, wire.KindHello, wire.KindWelcome, wire.KindClientHello,
 	wire.KindClientWelcome, wire.KindConnect, wire.KindInvitation, wire.KindPathProbe, wire.KindPiece, wire.KindFragment, wire.KindTopology}
 
 // leaks tells which secrets are readable, and which frames are in plaintext, also without a marker.
@@ -249,7 +249,7 @@ func (c *capture) leaks(all *traffic) (err error) {
 	}
 	for by, frames := range all.frames {
 		i := slices.IndexFunc(frames, func(f wire.Frame) bool { return f.Flags&wire.FlagEncrypted == 0 && len(bytes.Trim(f.Body, "\x00")) > 0 })
-		if i >= 0 && !slices.Contains(bodiesInClear, by.kind) {
+		if i >= 0 && !slices.Contains(bodiesInPlaintext, by.kind) {
 			err = errors.Join(err, fmt.Errorf("%v is not encrypted: %.100q", by, frames[i].Body))
 		}
 	}

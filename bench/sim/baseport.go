@@ -94,10 +94,10 @@ func (v visit) answerTopology(question wire.Frame) {
 	f := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, Cluster: v.c.clusterID(), View: question.View, Chosen: v.proof()}}
 	f.Ticket = question.Ticket
 	login.SetMode(&f.Header, node.mode)
-	if !f.Ticket.Clear() || node.mode != wire.EncryptionRequired {
+	if !f.Ticket.Plaintext() || node.mode != wire.EncryptionRequired {
 		f.Op, f.Body = v.metadata(question.Body)
 	}
-	if a := v.c.access; a != nil && f.Ticket.Clear() && node.mode == wire.EncryptionOff {
+	if a := v.c.access; a != nil && f.Ticket.Plaintext() && node.mode == wire.EncryptionOff {
 		a.tap.clear[v.process.Local()] = true
 	}
 	out := v.c.baseOutbox

@@ -80,7 +80,7 @@ func (n *node) begin(recalled bool) {
 	}
 	cfg.Listed = cfg.Seeds
 	cfg.Claim = metadata.Claim{Held: h.file.Name != "", Reclaim: h.reclaims, Self: metadata.Node{
-		Name: h.name, Disk: h.file.Disk, Host: h.ip.String(), Port: basePort, Founds: !h.joins && h.name == gossip.BootstrapNodeOf(c.topology.Nodes),
+		Name: h.name, Disk: h.file.Disk, Host: h.ip.String(), Port: basePort, Bootstraps: !h.joins && h.name == gossip.BootstrapNodeOf(c.topology.Nodes),
 	}}
 	n.core = gossip.New(cfg, *h.file)
 	n.store(n.core.File())

@@ -168,7 +168,7 @@ func (p *process) countCoordinator() {
 	s.checkEarly(p.coord.Coordinator)
 	all, shared := p.coord.Stats(), p.coord.Shared()
 	for name, n := range map[string]uint64{
-		fastCommit: all.Early, commitDelayed: all.Delayed, lastCommit: all.Last, withdrawnByClient: all.Withdrawn, plainHit: all.CachedReads,
+		fastCommit: all.FastCommits, commitDelayed: all.Delayed, lastCommit: all.Last, withdrawnByClient: all.Withdrawn, plainHit: all.CachedReads,
 		sharedRead: shared.Reads, sharedSkipped: shared.Skipped, sharedOverdue: shared.Overdue,
 		mergedCommit: shared.Commits, mergedResent: shared.Resent, mergedLeft: shared.Left,
 	} {

@@ -131,7 +131,7 @@ func (r *record) checkPermissions(result programs.Result) {
 	case result.Outcome == check.Committed && r.sealed && k.current:
 		racing := count[allowedRacing]
 		r.blame(k, a.explainSuccess(id, k, r.sealedAt))
-		if count[allowedRacing] > racing && r.process.coord.Stats().Early > r.early {
+		if count[allowedRacing] > racing && r.process.coord.Stats().FastCommits > r.early {
 			count[allowedEarly]++
 		}
 	}

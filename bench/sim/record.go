@@ -146,7 +146,7 @@ func (r *record) Seal(ctx context.Context, tx *client.Txn) error {
 	r.held = tx != nil && private.Txn(tx).Held()
 	r.uncommitted = tx != nil && private.Txn(tx).Uncommitted()
 	r.afterSeq = r.process.overheard.seq
-	r.early = r.process.coord.Stats().Early
+	r.early = r.process.coord.Stats().FastCommits
 	for _, receipt := range r.seal() {
 		if err := tx.Put(ctx, string(receipt.Key), receipt.Value); err != nil {
 			return err

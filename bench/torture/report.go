@@ -186,10 +186,10 @@ func (r *Report) String() string {
 	s := fmt.Sprintf("%s: seed %d, %d replicas of %d shards, commit by %s, offload %s, network %v: %.0f s, %d rounds, %d faults (%s), %d committed (%d merged), %d aborted, %d unknown, %d judged, %d leader changes",
 		word, r.Plan.Seed, r.Plan.Replicas, r.Plan.Shards, r.Plan.Commit, r.Plan.Way, r.Plan.Network, r.Seconds, r.Rounds, r.injected(), strings.Join(r.faultCounts(), ", "),
 		r.Committed, r.Merged, r.Aborted, r.Unknown, r.Checked, r.LeaderChanges)
-	if all := r.FastReads + r.LongReads; all > 0 {
+	if all := r.FastReads + r.SlowReads; all > 0 {
 		s += fmt.Sprintf(", %d of %d reads on the short way", r.FastReads, all)
 	}
-	if all := r.FastReads + r.LongReads; r.Plan.Way != KernelOff && all > 0 {
+	if all := r.FastReads + r.SlowReads; r.Plan.Way != KernelOff && all > 0 {
 		s += fmt.Sprintf(", %d of %d reads answered by kernels (%d of %d repeated ones)", r.CachedReads, all, r.ReaderHits, r.ReaderReads)
 	}
 	if r.Proposed > 0 {

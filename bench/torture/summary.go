@@ -211,7 +211,7 @@ func (s *Sums) rows() [][]string {
 		{"transactions committed; aborted; with an unknown outcome", n(s.Committed) + "; " + n(s.Aborted) + "; " + n(s.Unknown)},
 		{"transactions committed together with those of other callers", count(int(s.Merged))},
 		{"reads that followers confirmed to the client, on the short way", count(int(s.FastReads))},
-		{"other reads of the present", count(int(s.LongReads))},
+		{"other reads of the present", count(int(s.SlowReads))},
 		{"reads among both that the kernel of a leader answered", count(int(s.CachedReads))},
 		{"reads of the clients that repeat them; those that a kernel answered", n(s.ReaderReads) + "; " + n(s.ReaderHits)},
 		{"transactions checked; operations of the committed ones", n(s.Checked) + "; " + n(s.Operations)},

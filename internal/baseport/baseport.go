@@ -151,7 +151,7 @@ func (c *Client) Read(in *transport.Datagram) Answer {
 	_, bad := transport.EachWith(in.Data, c.keys, cmp.Or(c.asNode, p.foreign, c.login.Cipher()), func(f wire.Frame) {
 		p.mode = login.ModeOf(&f.Header)
 		if f.Kind == wire.KindChallenge || f.Kind == wire.KindTopologyReply {
-			if f.Ticket.Clear() && p.mode != wire.EncryptionOff && c.asNode == nil {
+			if f.Ticket.Plaintext() && p.mode != wire.EncryptionOff && c.asNode == nil {
 				c.login.Prompt(c.conn, c.env.Now(), in.Addr, f.Chosen)
 				if !c.following {
 					a.Err = errNoLogin

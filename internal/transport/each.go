@@ -67,7 +67,7 @@ func EachWith(datagram []byte, keys wire.Keys, cipher *seal.Cipher, fn func(wire
 			if !cipher.Open(&f, raw) {
 				return good, RejectMAC
 			}
-		} else if cipher != nil && !cipher.Keys().Ticket().Clear() || !keys.Verify(f.Kind, raw) {
+		} else if cipher != nil && !cipher.Keys().Ticket().Plaintext() || !keys.Verify(f.Kind, raw) {
 			return good, RejectMAC
 		}
 		fn(f)

@@ -77,7 +77,7 @@ func ownFeatures() wire.View {
 // uses its own ticket.
 func (m *manager) seal(f *wire.Frame) []byte {
 	secrets := m.secrets()
-	if ticket := cmp.Or(f.Ticket, secrets.Ticket()); !ticket.Clear() {
+	if ticket := cmp.Or(f.Ticket, secrets.Ticket()); !ticket.Plaintext() {
 		return secrets.Sign(f, ticket)
 	}
 	return sealWith(f, m.keys().For(f.Kind))

@@ -16,8 +16,8 @@ type Ticket struct {
 	Random     uint64
 }
 
-// Clear reports whether the ticket belongs to a frame without a login.
-func (t Ticket) Clear() bool { return t == Ticket{} }
+// Plaintext reports whether the ticket belongs to a frame without a login.
+func (t Ticket) Plaintext() bool { return t == Ticket{} }
 
 // Caller is the sender of a request. Its reply goes to the address, under the keys of the ticket.
 type Caller struct {

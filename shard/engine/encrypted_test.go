@@ -208,7 +208,7 @@ func TestStoredFramesAfterACrash(t *testing.T) { holds(t, addsStoredWrong) }
 
 func addsStoredWrong(t *testing.T) string {
 	g, client := newShard(t, bothKeys), logIn(bothKeys, billing)
-	p, inClear, borrowed := proposalBy(client, billing, unopened, 1, "k"), proposalBy(nil, 0, unopened, 1, "k"), proposalBy(client, 0, unopened, 1, "k")
+	p, inPlaintext, borrowed := proposalBy(client, billing, unopened, 1, "k"), proposalBy(nil, 0, unopened, 1, "k"), proposalBy(client, 0, unopened, 1, "k")
 	propose := func(by *seal.Keys, p wire.Proposal) []byte {
 		return g.onWire(by, g.client(wire.KindPropose, p.Append(nil)))
 	}
@@ -225,7 +225,7 @@ func addsStoredWrong(t *testing.T) string {
 		{"a proposal", propose(client, p), p.Command, bothKeys, nil},
 		{"a proposal under the old keys", propose(client, p), p.Command, changingKeys, nil},
 		{"a proposal under lost keys", propose(client, p), nil, newKeys, seal.ErrKey},
-		{"a proposal in clear", propose(nil, inClear), inClear.Command, newKeys, nil},
+		{"a proposal in clear", propose(nil, inPlaintext), inPlaintext.Command, newKeys, nil},
 		{"a forged proposal", forge(client, propose(client, p)), nil, changingKeys, nil},
 		{"a borrowed credential", propose(client, borrowed), nil, bothKeys, nil},
 	} {

@@ -21,11 +21,11 @@ import "github.com/anodekv/anode/txn/topology"
 //     does not accept an old number in a late answer. It keeps them when others ask, because far
 //     nodes ask more often than answers arrive.
 type bootstrap struct {
-	number uint64 // 0 while it is not known
-	run    uint64 // number of this run of the process
-	founds bool   // this is the bootstrap node
-	others []counterpart
-	draw   func() uint64 // returns random numbers other than 0
+	number     uint64 // 0 while it is not known
+	run        uint64 // number of this run of the process
+	bootstraps bool   // this is the bootstrap node
+	others     []counterpart
+	draw       func() uint64 // returns random numbers other than 0
 }
 
 // counterpart is another node.
@@ -38,8 +38,8 @@ type counterpart struct {
 }
 
 // newBootstrap begins with the number on the disk, or 0.
-func newBootstrap(number uint64, founds bool, others int, draw func() uint64) *bootstrap {
-	f := &bootstrap{number: number, run: draw(), founds: founds, others: make([]counterpart, others), draw: draw}
+func newBootstrap(number uint64, bootstraps bool, others int, draw func() uint64) *bootstrap {
+	f := &bootstrap{number: number, run: draw(), bootstraps: bootstraps, others: make([]counterpart, others), draw: draw}
 	f.ask()
 	f.conclude()
 	return f
@@ -74,12 +74,12 @@ func (f *bootstrap) prevails(number uint64) bool {
 }
 
 // mayDraw reports whether answers can make this node draw a number.
-func (f *bootstrap) mayDraw() bool { return f.founds && f.number == 0 }
+func (f *bootstrap) mayDraw() bool { return f.bootstraps && f.number == 0 }
 
 // asked answers another node: with the number, or with 0 and the run of this process. mayDraw
 // is false if the other node is known to draw no number.
 func (f *bootstrap) asked(mayDraw bool) (number, run uint64) {
-	if mayDraw && f.number == 0 && !f.founds { // the bootstrap node draws a number of its own, and needs nobody's
+	if mayDraw && f.number == 0 && !f.bootstraps { // the bootstrap node draws a number of its own, and needs nobody's
 		f.ask()
 	}
 	return f.number, f.run
@@ -120,7 +120,7 @@ func (f *bootstrap) conclude() {
 		}
 		same = same && o.none == o.before
 	}
-	if f.number == 0 && f.founds && same {
+	if f.number == 0 && f.bootstraps && same {
 		f.number = f.draw()
 	}
 	for i := range f.others {

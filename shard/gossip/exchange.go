@@ -21,7 +21,7 @@ func (c *Core) ask() {
 		return
 	}
 	f := c.bootstrap
-	if f.founds = c.claim.Self.Founds; f.number == 0 {
+	if f.bootstraps = c.claim.Self.Bootstraps; f.number == 0 {
 		if f.conclude(); f.number != 0 { // there is no other node
 			c.beginMetadata(true)
 		}
@@ -195,7 +195,7 @@ func (c *Core) learn(reply *Message) {
 	}
 	c.ready.Report = true
 	for i := range c.peers {
-		if had == 0 && (f.number != 0 || f.founds && theirs == 0 && c.peers[i].Missed == 0) {
+		if had == 0 && (f.number != 0 || f.bootstraps && theirs == 0 && c.peers[i].Missed == 0) {
 			c.hurry(&c.peers[i])
 		}
 	}

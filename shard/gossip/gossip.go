@@ -123,7 +123,7 @@ func (c *Core) Start(now wire.Time) {
 	if ip := c.cfg.Resolved(c.claim.Self.Host); !ip.IsUnspecified() {
 		c.claim.Self.IP = ip
 	}
-	if c.claim.Self.Founds && c.bootstrap.number == 0 {
+	if c.claim.Self.Bootstraps && c.bootstrap.number == 0 {
 		c.listenUntil = now.Add(c.cfg.BootstrapWait)
 	}
 	c.follow()

@@ -70,7 +70,7 @@ func (c *cluster) emptyDisk() metadata.File {
 // start starts a process. It replaces the one at its host.
 func (c *cluster) start(name, host string, disk metadata.File) *process {
 	p := &process{addr: netip.MustParseAddrPort(host + ":7000"), Core: New(Config{
-		Claim:  metadata.Claim{Self: metadata.Node{Name: name, Disk: disk.Disk, Host: host, Port: 7000, Founds: name == "a"}, Held: disk.Name != ""},
+		Claim:  metadata.Claim{Self: metadata.Node{Name: name, Disk: disk.Disk, Host: host, Port: 7000, Bootstraps: name == "a"}, Held: disk.Name != ""},
 		Listed: slices.Clone(c.top.Nodes), Seeds: slices.Clone(c.top.Nodes), Draw: c.draw, Overhead: c.overhead,
 		Resolved: func(host string) netip.Addr {
 			ip, _ := netip.ParseAddr(host)

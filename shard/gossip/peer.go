@@ -30,7 +30,7 @@ type Peer struct {
 	Number  uint64
 	Foreign bool
 
-	// often: it is asked as often as a silent node. See [metadata.Node.Founds].
+	// often: it is asked as often as a silent node. See [metadata.Node.Bootstraps].
 	often bool
 	// proof is what it wants to see before it gives its metadata.
 	proof wire.Op
@@ -102,7 +102,7 @@ func (c *Core) follow() {
 			}
 			entry, _ := v.Metadata.Node(node.Name)
 			p.Host, p.Port = entry.Host, entry.Port
-			p.Caller, p.often = false, entry.Founds && !v.Metadata.BootstrapNode(c.claim.Self.Disk)
+			p.Caller, p.often = false, entry.Bootstraps && !v.Metadata.BootstrapNode(c.claim.Self.Disk)
 		}
 	}
 	for i := len(c.peers) - 1; i >= 0; i-- {

@@ -11,8 +11,9 @@ type refusing interface {
 	RefuseClear(from wire.Addr, f wire.Frame)
 }
 
-// servesClear counts a request in plaintext from a proved address, and reports whether to serve it.
-func (r *Replica) servesClear(from wire.Addr, f *wire.Frame) bool {
+// servesPlaintext counts a request in plaintext from a proved address, and reports whether to serve
+// it.
+func (r *Replica) servesPlaintext(from wire.Addr, f *wire.Frame) bool {
 	if !r.cfg.LoginsOnly {
 		r.counters.ClearServed++
 		return true

@@ -19,10 +19,10 @@ import (
 // returns the zero frame if there is none, or if it has sent the answer itself.
 func (d *discovery) answerClient(from wire.Addr, f *wire.Frame, now int64) (reply wire.Frame) {
 	user, proved := d.node.users.Table().Get(f.Ticket.Credential), d.proofs.Valid(from, now, f.Chosen)
-	if proved && f.Ticket.Clear() && d.mode != wire.EncryptionOff {
+	if proved && f.Ticket.Plaintext() && d.mode != wire.EncryptionOff {
 		d.node.status.clearClients.saw(from)
 	}
-	unserved := f.Ticket.Clear() && (d.mode == wire.EncryptionRequired || f.Kind == wire.KindMetadata)
+	unserved := f.Ticket.Plaintext() && (d.mode == wire.EncryptionRequired || f.Kind == wire.KindMetadata)
 	switch {
 	case !proved:
 		d.counters.Challenged++

@@ -238,11 +238,11 @@ var loginScenarios = map[string]loginScenario{
 	},
 	"layout-without-ticket": func(t *testing.T, soon func() context.Context) string {
 		s := startSecured(t, wire.EncryptionOn)
-		var inClear atomic.Bool
+		var inPlaintext atomic.Bool
 		cfg := s.as(clientKey)
 		cfg.Transport, cfg.Servers = client.TransportUDP, []string{s.relay(func(f *wire.Frame) bool {
 			if f.Kind == wire.KindTopologyReply && f.Flags&wire.FlagEncrypted == 0 {
-				inClear.Store(true)
+				inPlaintext.Store(true)
 			}
 			return false
 		})}
@@ -250,7 +250,7 @@ var loginScenarios = map[string]loginScenario{
 		if err == nil {
 			db.Close()
 		}
-		if inClear.Load() {
+		if inPlaintext.Load() {
 			return "the answer to an encrypted question travels in clear"
 		}
 		return complaint(err)
@@ -532,7 +532,7 @@ func TestAClientWithALoginNoticesANewBootstrap(t *testing.T) {
 	}
 }
 
-func TestTheStatusCountsClientsInClear(t *testing.T) {
+func TestTheStatusCountsClientsInPlaintext(t *testing.T) {
 	t.Parallel()
 	s := startSecured(t, wire.EncryptionOff)
 	cfg, tap := s.tapped(clientKey)

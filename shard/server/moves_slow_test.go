@@ -83,7 +83,7 @@ func TestSlowAllAddressesChangeAtOnce(t *testing.T) {
 }
 
 // The first node lists only itself, and loses its disk after the cluster has grown.
-func TestSlowAnEmptyFirstNodeFoundsNoSecondCluster(t *testing.T) {
+func TestSlowAnEmptyFirstNodeBootstrapsNoSecondCluster(t *testing.T) {
 	t.Parallel()
 	e := startElastic(t, 1, 1, server.Sync)
 	e.run("n1")
@@ -102,7 +102,7 @@ func TestSlowAnEmptyFirstNodeFoundsNoSecondCluster(t *testing.T) {
 	e.adapt = func(cfg *server.Config) { cfg.Topology, cfg.Address = topology.Topology{}, e.address("n0") } // as without a file
 	e.run("n0")
 	d := e.entries()
-	if entry, _ := d.Node("n0"); !entry.Founds || entry.Zone != "a" {
+	if entry, _ := d.Node("n0"); !entry.Bootstraps || entry.Zone != "a" {
 		t.Errorf("after a restart without settings, the fact about n0 is %+v", entry)
 	}
 	if restart(patience / 2); e.nodes["n0"].Bootstrap() != number {

@@ -202,7 +202,7 @@ func (n *Node) begin(ctx, run context.Context) error {
 		})
 		return nil
 	}
-	if number == 0 && (!alone || !n.entries.foundsAlone(ctx)) {
+	if number == 0 && (!alone || !n.entries.bootstrapsAlone(ctx)) {
 		n.background(func() error { return n.startReplicas(run) })
 		return nil
 	}
@@ -222,9 +222,9 @@ func loadsBeforeOffloads(cfg *Config, processors int) bool {
 	return cfg.Durability != Memory && !cfg.NativeXDP && cfg.Offload != offload.On && processors < manyProcessors
 }
 
-// foundsAlone waits until a node that knows no other one has bootstrapped its cluster. It returns
-// false if others call, and it takes longer.
-func (f *entries) foundsAlone(ctx context.Context) bool {
+// bootstrapsAlone waits until a node that knows no other one has bootstrapped its cluster. It
+// returns false if others call, and it takes longer.
+func (f *entries) bootstrapsAlone(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, f.cfg.BootstrapWait+comparedEvery)
 	defer cancel()
 	return wait.Closed(f.named) || wait.For(ctx, f.named)

@@ -61,11 +61,11 @@ func (n *Node) recall(ctx context.Context) (err error) {
 
 // begin makes the core, and saves its file. cfg has what the data directory says about its past.
 func (f *entries) begin(cfg gossip.Config, file metadata.File) {
-	self := metadata.Node{Name: f.cfg.Name, Disk: file.Disk, Host: f.self.Host, Port: f.self.Port, Zone: f.cfg.Zone, Founds: f.cfg.founds()}
+	self := metadata.Node{Name: f.cfg.Name, Disk: file.Disk, Host: f.self.Host, Port: f.self.Port, Zone: f.cfg.Zone, Bootstraps: f.cfg.bootstraps()}
 	if last, ok := file.Metadata.Node(self.Name); ok && cfg.Claim.Held {
 		self.Zone = cmp.Or(self.Zone, last.Zone)
 		if !f.cfg.lists() && len(f.cfg.servers()) == 0 {
-			self.Founds = last.Founds // without a file, only the first start has a layout
+			self.Bootstraps = last.Bootstraps // without a file, only the first start has a layout
 		}
 	}
 	cfg.Claim.Self, cfg.Claim.Reclaim = self, f.cfg.Reclaim
@@ -169,7 +169,7 @@ func (f *entries) warnOfConfig() {
 		f.cfg.Log.Warn("configuration: placement, and the names and order of nodes, say where the replicas are only when a cluster is founded, " +
 			"and are ignored for that: " + move)
 	}
-	if len(cfg.Nodes) == 1 && f.cfg.founds() && len(now.Nodes) > 1 {
+	if len(cfg.Nodes) == 1 && f.cfg.bootstraps() && len(now.Nodes) > 1 {
 		f.cfg.Log.Warn("configuration: it names no other node, so with an empty data directory this node would found a new cluster " +
 			"while the others are down: set join to the addresses of some other nodes")
 	}
@@ -181,8 +181,8 @@ func (c *Config) lists() bool {
 	return listed && len(c.Topology.Groups) > 0
 }
 
-// founds reports whether this node would draw the bootstrap number of a new cluster.
-func (c *Config) founds() bool {
+// bootstraps reports whether this node would draw the bootstrap number of a new cluster.
+func (c *Config) bootstraps() bool {
 	return c.lists() && len(c.Join) == 0 && gossip.BootstrapNodeOf(c.Topology.Nodes) == c.Name
 }
 

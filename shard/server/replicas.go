@@ -112,7 +112,7 @@ func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64
 		Loses: n.cfg.Loses, Cuts: n.cfg.Cuts,
 	}
 	if n.cfg.Encryption == wire.EncryptionOn {
-		cfg.InClear = n.status.clearClients.saw
+		cfg.InPlaintext = n.status.clearClients.saw
 	}
 	news.Locate(&cfg)
 	if s.journal != nil {

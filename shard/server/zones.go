@@ -16,7 +16,7 @@ import (
 // Only the process that has bootstrapped the cluster does this. So no restart or upgrade moves data
 // unasked.
 func (f *entries) spreadOverZones(run context.Context) {
-	if s := f.standing(); !f.cfg.founds() || !s.BootstrapNode || s.Recalled || s.Unnumbered || !placedByDefault(f.cfg.Topology) {
+	if s := f.standing(); !f.cfg.bootstraps() || !s.BootstrapNode || s.Recalled || s.Unnumbered || !placedByDefault(f.cfg.Topology) {
 		return
 	}
 	for !f.view().Metadata.Bootstrapped() {

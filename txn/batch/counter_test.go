@@ -21,7 +21,7 @@ func (p *client) order(g int, name string, more ...txn.Write) uint64 {
 
 // turnAt asks for a turn at one key of some shards.
 func (p *client) turnAt(rank uint64, shards ...wire.ShardID) *turn.Request {
-	r, key := &turn.Request{Rank: rank, Purpose: turn.ForRun, Length: wire.Second}, turn.Spans{turn.Key([]byte("k"))}
+	r, key := &turn.Request{Rank: rank, Purpose: turn.ForAttempt, Length: wire.Second}, turn.Spans{turn.Key([]byte("k"))}
 	for _, g := range shards {
 		r.At(g).Keys = turn.Keys{Stable: key, Written: key}
 	}

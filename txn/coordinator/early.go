@@ -113,7 +113,7 @@ func (c *Coordinator) decideOnFastPath(now wire.Time, t *transaction) {
 	if voted {
 		c.reportVoted(now, t)
 	} else if c.reportFastOutcome(now, t, Completion{Result: ResultCommitted}) {
-		c.stats.Early++
+		c.stats.FastCommits++
 	}
 }
 

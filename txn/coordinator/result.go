@@ -157,7 +157,7 @@ type Stats struct {
 	route.Stats
 	// Proposed counts the transactions that were sent to all replicas, and Early those of them that
 	// were reported as committed before the logs had decided.
-	Proposed, Early uint64
+	Proposed, FastCommits uint64
 	// FastReads counts the reads that followers have confirmed to this client, and SlowReads the
 	// other reads of the present: one for each request, or for each key of a shared one.
 	FastReads, SlowReads uint64

@@ -309,7 +309,7 @@ var promptWithdrawals = []withdrawScenario{
 		ask := func(party int, rank uint64) uint64 {
 			keys := turn.Spans{turn.Key(s.key("hot", shardB))}
 			part := turn.Part{Shard: shardB, Keys: turn.Keys{Stable: keys, Written: keys}}
-			request := turn.Request{Rank: rank, Purpose: turn.ForRun, Length: 5 * wire.Second, Parts: []turn.Part{part}}
+			request := turn.Request{Rank: rank, Purpose: turn.ForAttempt, Length: 5 * wire.Second, Parts: []turn.Part{part}}
 			return s.call(party, func(c *Coordinator, token uint64) { c.TakeTurn(s.now, token, &request) })
 		}
 		s.heat(shardC)

@@ -8,7 +8,7 @@ import (
 )
 
 // A client matches a refusal by ID or nonce, and retransmits its request after this one.
-func TestARequestInClearIsRefusedWithTheCause(t *testing.T) {
+func TestARequestInPlaintextIsRefusedWithTheCause(t *testing.T) {
 	o := newOne(t)
 	o.replies = nil
 	from := wire.Addr{}

@@ -101,7 +101,7 @@ const hotKey = "price/h"
 // queue asks for a turn at hotKey, with the rank as its nonce. Reads make it pipelined.
 func (o *hotShard) queue(user wire.CredentialID, rank uint64, reads ...string) {
 	m, keys := o.get(reads...), turn.Spans{turn.Key([]byte(hotKey))}
-	m.Nonce, m.Purpose, m.Turn, m.Stable, m.Written = rank, turn.ForRun, rank, keys, keys
+	m.Nonce, m.Purpose, m.Turn, m.Stable, m.Written = rank, turn.ForAttempt, rank, keys, keys
 	o.ask(user, wire.KindRead, m)
 }
 

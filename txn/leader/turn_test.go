@@ -92,7 +92,7 @@ var turnStories = []story{
 	{"the oldest goes first, and its commit passes the turn on", "turn-outlives-commit", func(t *testing.T) {
 		o := newOne(t)
 		for _, rank := range []uint64{10, 30, 20} {
-			o.take(rank, turn.ForRun, "a", "a")
+			o.take(rank, turn.ForAttempt, "a", "a")
 		}
 		see(o.refusal(o.replies[1]).Reason == txn.ReasonQueued, "a client learns that it waits")
 		o.grants(10)
@@ -103,14 +103,14 @@ var turnStories = []story{
 	}},
 	{"turns that only read, or only write blindly, go together", "", func(t *testing.T) {
 		o := newOne(t)
-		o.take(1, turn.ForRun, "a", "b")
-		o.take(2, turn.ForRun, "a", "b")
+		o.take(1, turn.ForAttempt, "a", "b")
+		o.take(2, turn.ForAttempt, "a", "b")
 		o.grants(1, 2)
 	}},
 	{"nobody waits for a younger turn", "older-yields", func(t *testing.T) {
 		o := newOne(t)
-		o.take(20, turn.ForRun, "a", "a")
-		o.take(10, turn.ForRun, "a", "a")
+		o.take(20, turn.ForAttempt, "a", "a")
+		o.take(10, turn.ForAttempt, "a", "a")
 		o.grants(20, 10)
 		o.prepareIn(20, 1, writes("a"))
 		o.says(1, txn.StatusRefused, true)
@@ -119,8 +119,8 @@ var turnStories = []story{
 	}},
 	{"a put waits briefly, and goes before the next turn", "turn-bars-nobody puts-wait-for-all-turns", func(t *testing.T) {
 		o := newOne(t)
-		o.take(1, turn.ForRun, "a", "a")
-		o.take(2, turn.ForRun, "a", "a")
+		o.take(1, turn.ForAttempt, "a", "a")
+		o.take(2, turn.ForAttempt, "a", "a")
 		o.submitIn(0, 1, writes("a1"))
 		o.says(1, 0, false)
 		o.grants(1)
@@ -134,7 +134,7 @@ var turnStories = []story{
 	}},
 	{"what a turn will outdate is not just blocked", "", func(t *testing.T) {
 		o := newOne(t)
-		o.take(1, turn.ForRun, "a", "a")
+		o.take(1, turn.ForAttempt, "a", "a")
 		o.submitIn(0, 1, o.scanned("a", "c"), deletes("b"))
 		o.says(1, txn.StatusRefused, false)
 		o.submitIn(0, 2, o.saw("a"), writes("x"))
@@ -152,7 +152,7 @@ var turnStories = []story{
 	{"a run begins after the earlier writers", "turn-overtakes-log turn-overtakes-locks", func(t *testing.T) {
 		o := newOne(t)
 		o.send(wire.KindPrepare, prepare(1, writes("a")))
-		o.take(1, turn.ForRun, "a", "")
+		o.take(1, turn.ForAttempt, "a", "")
 		o.flush()
 		o.grants()
 		o.do(wire.KindCommit, commit(1))
@@ -183,7 +183,7 @@ var turnStories = []story{
 			keys = append(keys, fmt.Sprint("a", i))
 		}
 		o.submitIn(0, 100, expiring(txn.Timestamp(wire.Millisecond), keys...))
-		o.take(1, turn.ForRun, "a", "")
+		o.take(1, turn.ForAttempt, "a", "")
 		o.pass(2 * times.SweepInterval)
 		o.now = o.now.Add(25 * wire.Millisecond)
 		o.take(1, turn.End, "", "")
@@ -246,7 +246,7 @@ var turnStories = []story{
 	}},
 	{"a moment waits for an older commit, and for no run", "moment-waits-for-run moment-yields", func(t *testing.T) {
 		o := newOne(t)
-		o.take(1, turn.ForRun, "a", "a")
+		o.take(1, turn.ForAttempt, "a", "a")
 		o.take(2, turn.ForCommit, "b", "b")
 		o.take(3, turn.ForTimestamp, "a", "")
 		o.take(4, turn.ForTimestamp, "b", "")
@@ -257,26 +257,26 @@ var turnStories = []story{
 	{"dead clients delay the others once", "turn-never-expires dead-keep-places", func(t *testing.T) {
 		o := newOne(t)
 		for rank := range uint64(5) {
-			o.take(rank+1, turn.ForRun, "a", "a")
+			o.take(rank+1, turn.ForAttempt, "a", "a")
 		}
 		o.after(times.DefaultRecoverAfter - 1)
 		o.take(1, turn.Alive, "", "")
 		o.after(times.DefaultRecoverAfter - 1)
-		o.take(5, turn.ForRun, "a", "a")
+		o.take(5, turn.ForAttempt, "a", "a")
 		o.grants(1)
 		o.after(1)
 		o.grants(5)
 	}},
 	{"a late copy gets no turn", "late-copy-takes-turn", func(t *testing.T) {
 		o := newOne(t)
-		o.take(1, turn.ForRun, "a", "a")
+		o.take(1, turn.ForAttempt, "a", "a")
 		o.submitIn(1, 1, writes("a"))
-		o.take(1, turn.ForRun, "a", "a")
+		o.take(1, turn.ForAttempt, "a", "a")
 		o.grants(1)
 	}},
 	{"a user has turns at its own keys, and yields like others", "turn-beyond-rights refusal-without-credential", func(t *testing.T) {
 		o := newGuarded(t)
-		o.as(billing, wire.KindRead, &txn.ReadRequest{Nonce: 1, Turn: 1, Purpose: turn.ForRun, Stable: []txn.Range{{}}})
+		o.as(billing, wire.KindRead, &txn.ReadRequest{Nonce: 1, Turn: 1, Purpose: turn.ForAttempt, Stable: []txn.Range{{}}})
 		o.as(everyKey, wire.KindRead, &txn.ReadRequest{Turn: 1, Purpose: turn.End})
 		o.as(everyKey, wire.KindSubmit, o.submitOf(everyKey, writes("tax/a")))
 		o.as(everyKey, wire.KindSubmit, o.submitOf(everyKey, writes("price/a")))
@@ -286,9 +286,9 @@ var turnStories = []story{
 	{"expiry waits for one turn", "expiry-spoils-turn", func(t *testing.T) {
 		o := newExpiring(t)
 		o.submitIn(0, 100, expiring(txn.Timestamp(wire.Millisecond), "a"))
-		o.take(1, turn.ForRun, "a", "")
+		o.take(1, turn.ForAttempt, "a", "")
 		o.pass(2 * times.SweepInterval)
-		o.take(2, turn.ForRun, "a", "")
+		o.take(2, turn.ForAttempt, "a", "")
 		see(len(o.pending) == 0, "the key stays")
 		o.take(1, turn.End, "", "")
 		o.pass(times.SweepInterval)
@@ -298,7 +298,7 @@ var turnStories = []story{
 		o := newExpiring(t)
 		for _, rank := range []uint64{1, 2} {
 			o.submitIn(0, 100*rank, expiring(txn.Timestamp(o.now+1), "a"))
-			o.take(rank, turn.ForRun, "a", "a")
+			o.take(rank, turn.ForAttempt, "a", "a")
 			o.pass(2 * times.SweepInterval)
 			see(len(o.pending) == 0, "the key stays")
 			o.submitIn(rank, 100*rank+1, writes("a"))
@@ -307,7 +307,7 @@ var turnStories = []story{
 	}},
 	{"transactions that yield do not fill their session", "refusals-pile-up", func(t *testing.T) {
 		o := newOne(t)
-		o.take(1, turn.ForRun, "a", "a")
+		o.take(1, turn.ForAttempt, "a", "a")
 		o.prepareIn(0, 1, writes("a"))
 		o.send(wire.KindSubmit, enc(&txn.Submit{ID: tid(2), Session: 1, LowWater: 2, Work: writes("a")}))
 		o.after(times.DefaultLockTimeout)

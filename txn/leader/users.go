@@ -84,7 +84,7 @@ func (u *users) auditChanges(r *request) {
 
 // requireEncryption returns why nobody may read or write records in this way, or nil.
 func requireEncryption(from wire.Caller) *txn.Refusal {
-	if from.Ticket.Clear() {
+	if from.Ticket.Plaintext() {
 		return participant.Malformed("user records have secrets, and never travel in clear: set encryption to on or required on all nodes")
 	}
 	return nil

@@ -34,9 +34,9 @@ type Node struct {
 	// Displaced: another node has got this address, and has written that. The next start of this
 	// node ends it.
 	Displaced bool
-	// Founds: its configuration would have it bootstrap a cluster if its data directory were empty.
-	// Nodes that have joined ask it so often that it hears of them before it does.
-	Founds bool
+	// Bootstraps: its configuration would have it bootstrap a cluster if its data directory were
+	// empty. Nodes that have joined ask it so often that it hears of them before it does.
+	Bootstraps bool
 }
 
 // Node returns the node as a topology has it. The host of a displaced node cannot be resolved, and
@@ -67,7 +67,7 @@ func (n Node) nextDisks() uint32 { return max(n.Disks, 1) + 1 }
 // compare orders the versions. The content decides between equal ones, so that all nodes agree.
 func (n Node) compare(o Node) int {
 	return cmp.Or(cmp.Compare(n.Disks, o.Disks), cmp.Compare(n.Disk, o.Disk), cmp.Compare(n.Starts, o.Starts), compareBool(n.Removed, o.Removed),
-		compareBool(n.Displaced, o.Displaced), strings.Compare(n.Host, o.Host), n.Addr().Compare(o.Addr()), strings.Compare(n.Zone, o.Zone), compareBool(n.Founds, o.Founds))
+		compareBool(n.Displaced, o.Displaced), strings.Compare(n.Host, o.Host), n.Addr().Compare(o.Addr()), strings.Compare(n.Zone, o.Zone), compareBool(n.Bootstraps, o.Bootstraps))
 }
 
 func compareBool(a, b bool) int {

@@ -57,17 +57,17 @@ func (s *State) follow(seen txn.Timestamp) txn.Timestamp {
 	return s.clock
 }
 
-// Settled returns the resolved timestamp: the time up to which all changes of the shard are
+// Resolved returns the resolved timestamp: the time up to which all changes of the shard are
 // applied. Later commands get times after the clock, and a prepared transaction cannot commit
 // before its vote. It looks at all prepared transactions.
-func (r *Reader) Settled() txn.Timestamp {
-	settled := r.clock
+func (r *Reader) Resolved() txn.Timestamp {
+	resolved := r.clock
 	for id, work := range r.locks.All() {
 		if len(work.Writes) > 0 {
-			settled = min(settled, r.find(id).time-1)
+			resolved = min(resolved, r.find(id).time-1)
 		}
 	}
-	return settled
+	return resolved
 }
 
 // SetHistoryBytes replaces [Config.HistoryBytes] by a positive number.

@@ -32,8 +32,8 @@ type Purpose = uint8
 
 // The first three purposes ask for a turn. The others get no answer.
 const (
-	// ForRun is a turn in which a function runs and commits.
-	ForRun Purpose = iota + 1
+	// ForAttempt is a turn in which a function runs and commits.
+	ForAttempt Purpose = iota + 1
 	// ForCommit is a turn in which a commit is sent again.
 	ForCommit
 	// ForTimestamp is a turn in which a reader locks its keys for an instant.

@@ -48,14 +48,14 @@ func (w *Watch) SetLayout(l *slots.Layout, of slots.Set) error {
 // pending reports whether Next has a commit. That can come about without a reply: the watch has
 // dropped the former owner for which the commit has waited.
 func (w *Watch) pending() bool {
-	settled := w.Settled()
-	return slices.ContainsFunc(w.sources, func(s source) bool { return len(s.changes) > 0 && !settled.Before(s.changes[0].Stamp) })
+	resolved := w.Resolved()
+	return slices.ContainsFunc(w.sources, func(s source) bool { return len(s.changes) > 0 && !resolved.Before(s.changes[0].Stamp) })
 }
 
 // position returns a stamp up to which Next has returned all commits.
 func (w *Watch) position() txn.Stamp {
-	if settled := w.Settled(); w.request.After.Before(settled) && !w.pending() {
-		return settled
+	if resolved := w.Resolved(); w.request.After.Before(resolved) && !w.pending() {
+		return resolved
 	}
 	return w.request.After
 }

@@ -30,11 +30,11 @@ func followMove() {
 	}
 	// round lets the shards settle what is needed. "1@7>50" asks shard 1, with version 7, for the
 	// changes after the time 50.
-	round := func(want string, settled txn.Timestamp) {
+	round := func(want string, resolved txn.Timestamp) {
 		var got []string
 		for _, q := range w.Requests() {
 			got = append(got, fmt.Sprintf("%d@%d>%d", uint32(q.ID), uint64(q.Ownership), int64(q.After.Time)))
-			_ = w.Add([]Reply{{q.ID, txn.WatchReply{Through: txn.EndOf(max(settled, q.Need))}}})
+			_ = w.Add([]Reply{{q.ID, txn.WatchReply{Through: txn.EndOf(max(resolved, q.Need))}}})
 		}
 		if strings.Join(got, " ") != want {
 			panic(fmt.Sprintf("the watch asks %q, want %q", got, want))

@@ -117,7 +117,7 @@ func (w *Watch) idleWait() wire.Duration {
 	return min(txn.WatchWait*wire.Duration(len(w.sources))/quickShards, times.WideWatchWait)
 }
 
-// Shards returns the present shards. All generations are known if [Watch.Settled] is not zero.
+// Shards returns the present shards. All generations are known if [Watch.Resolved] is not zero.
 func (w *Watch) Shards() []Shard {
 	shards := make([]Shard, len(w.sources))
 	for i := range w.sources {
@@ -126,22 +126,22 @@ func (w *Watch) Shards() []Shard {
 	return shards
 }
 
-// Settled returns the stamp up to which the watch has received all commits.
-func (w *Watch) Settled() txn.Stamp {
-	settled := w.sources[0].through
+// Resolved returns the stamp up to which the watch has received all commits.
+func (w *Watch) Resolved() txn.Stamp {
+	resolved := w.sources[0].through
 	for i := range w.sources {
-		if through := w.sources[i].through; through.Before(settled) {
-			settled = through
+		if through := w.sources[i].through; through.Before(resolved) {
+			resolved = through
 		}
 	}
-	return settled
+	return resolved
 }
 
 // Need returns the time that all shards are to settle.
 func (w *Watch) Need() txn.Timestamp { return w.need }
 
 // CatchUp asks all shards to settle the latest time that one of them has. Otherwise
-// [Watch.Settled] stands still while a shard is idle and there is no change.
+// [Watch.Resolved] stands still while a shard is idle and there is no change.
 func (w *Watch) CatchUp() {
 	for i := range w.sources {
 		w.need = max(w.need, w.sources[i].through.Time)
@@ -156,7 +156,7 @@ func (w *Watch) Behind() bool {
 // Requests returns the requests of the next round, at least one. Next must have returned false.
 func (w *Watch) Requests() (requests []Request) {
 	w.narrow()
-	idle := !w.Behind() && !w.Settled().Before(txn.EndOf(w.need))
+	idle := !w.Behind() && !w.Resolved().Before(txn.EndOf(w.need))
 	for i := range w.sources {
 		s, q := &w.sources[i], w.request
 		q.Ownership = s.version
@@ -222,7 +222,7 @@ func (w *Watch) Add(replies []Reply) error {
 // Next returns the changes of the next commit, in the order of their keys. It returns false if
 // there is none whose stamp all shards have resolved.
 func (w *Watch) Next() (commit []txn.Change, ok bool) {
-	first := w.Settled()
+	first := w.Resolved()
 	for i := range w.sources {
 		if c := w.sources[i].changes; len(c) > 0 && !first.Before(c[0].Stamp) {
 			first, ok = c[0].Stamp, true

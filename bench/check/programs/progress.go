@@ -40,7 +40,7 @@ func (w *Worker) persist(ctx context.Context, name string, do func(context.Conte
 		err := w.DB.Update(ctx, w.recording(r, func(ctx context.Context, t Tx) error {
 			last = t
 			return do(ctx, t)
-		}), client.Attempts(w.Runs))
+		}), client.Attempts(w.Attempts))
 		if err == nil && committed != nil {
 			committed(last)
 		} else if err != nil && w.Calm {

@@ -40,10 +40,10 @@ type Worker struct {
 	Generation int
 	// OnlyUpdates means that it writes only with Update, so that [Record.Seal] can add writes.
 	OnlyUpdates bool
-	// Runs bounds the attempts of [Slow] and [Quick] transactions. If Calm is set, each must
+	// Attempts bounds the attempts of [Slow] and [Quick] transactions. If Calm is set, each must
 	// commit.
-	Runs int
-	Calm bool
+	Attempts int
+	Calm     bool
 
 	// Commits counts its committed transactions.
 	Commits int64

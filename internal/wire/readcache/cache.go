@@ -93,7 +93,7 @@ func (c *Cache) Active() bool { return c.secret != nil }
 
 // Serves reports whether the program can answer a client.
 func (c *Cache) Serves(client wire.Caller) bool {
-	return c.kernel != nil && c.err == nil && client.Ticket.Clear() != c.cfg.Logins && !wire.IsTunneled(client.Addr)
+	return c.kernel != nil && c.err == nil && client.Ticket.Plaintext() != c.cfg.Logins && !wire.IsTunneled(client.Addr)
 }
 
 // Begin begins a generation for slots with an ownership version, and reports whether it could.

@@ -198,7 +198,7 @@ func (k *Keys) Ticket() wire.Ticket {
 
 // OfStreams returns k if these are a client's keys for the ports of replicas, and otherwise nil.
 func (k *Keys) OfStreams() *Keys {
-	if k.Ticket().Clear() || !k.bootstrapped {
+	if k.Ticket().Plaintext() || !k.bootstrapped {
 		return nil
 	}
 	return k

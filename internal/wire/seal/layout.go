@@ -98,9 +98,9 @@ func EnvelopeOf(f *wire.Frame) (e Envelope, ok bool) {
 	case f.Kind.FromReplica():
 	case signed(f.Kind):
 		e.Ticket = parseTicket(rest[len(rest)-ticketBytes:])
-		return e, !e.Ticket.Clear()
+		return e, !e.Ticket.Plaintext()
 	default:
-		if e.Ticket, rest = parseTicket(rest), rest[ticketBytes:]; e.Ticket.Clear() {
+		if e.Ticket, rest = parseTicket(rest), rest[ticketBytes:]; e.Ticket.Plaintext() {
 			return e, false // it would select the keys of nodes
 		}
 	}

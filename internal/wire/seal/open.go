@@ -38,7 +38,7 @@ func (c *Cipher) Open(f *wire.Frame, raw []byte) bool {
 // decrypt decrypts raw[at:] in place.
 func (c *Cipher) decrypt(name keyName, raw []byte, at int) bool {
 	key, cache := c.lastKey, c.ofTickets
-	if name.ticket.Clear() {
+	if name.ticket.Plaintext() {
 		cache = c.ofNodes
 	}
 	if key == nil || name != c.lastName {
@@ -64,7 +64,7 @@ func decryptWith(key cipher.AEAD, raw []byte, at int) bool {
 // tryKeys decrypts a frame whose key is not in the cache, and returns the key or nil.
 func (c *Cipher) tryKeys(name keyName, raw []byte, at int) cipher.AEAD {
 	bases := c.keys.nodes
-	if !name.ticket.Clear() {
+	if !name.ticket.Plaintext() {
 		l, ok := c.keys.login(name.ticket)
 		if !ok {
 			return nil

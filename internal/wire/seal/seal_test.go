@@ -108,7 +108,7 @@ func TestTheCopyOfABroadcastIsValid(t *testing.T) {
 	}
 }
 
-func TestWhatEachModeSendsInClear(t *testing.T) {
+func TestWhatEachModeSendsInPlaintext(t *testing.T) {
 	off := NewCipher(ForNode(file, wire.EncryptionOff).Bootstrapped(bootstrap), nil)
 	for _, c := range []struct {
 		name   string

@@ -45,8 +45,8 @@ func (c *Cipher) Sender(f *wire.Frame) (*Sender, error) {
 			return nil, nil
 		}
 		t = wire.Ticket{}
-	case t.Clear():
-		if t = c.Keys().Ticket(); t.Clear() || f.Kind == wire.KindLogin {
+	case t.Plaintext():
+		if t = c.Keys().Ticket(); t.Plaintext() || f.Kind == wire.KindLogin {
 			return nil, nil
 		}
 	case c == nil:
@@ -73,7 +73,7 @@ func (c *Cipher) Sender(f *wire.Frame) (*Sender, error) {
 func (c *Cipher) newSender(ch channel) (s *Sender, err error) {
 	s, t := &Sender{keyName: keyName{channel: ch}}, ch.ticket
 	var base secret
-	if t.Clear() {
+	if t.Plaintext() {
 		base = c.keys.nodes[0]
 	} else if l, ok := c.keys.login(t); ok {
 		base, s.note = l.key, NoteKey(l.ticketKey, c.keys.bootstrap)

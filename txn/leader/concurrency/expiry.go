@@ -86,7 +86,7 @@ func (m *Manager) PlanSweep(now wire.Time, until txn.Timestamp) (work *txn.Work,
 // Sweep takes a place behind it.
 func (m *Manager) heldByRun(now wire.Time, key []byte) (span txn.Range, held bool) {
 	for _, p := range m.turns.granted {
-		if span, held = p.Stable.Find(key); !held || p.Purpose != turn.ForRun {
+		if span, held = p.Stable.Find(key); !held || p.Purpose != turn.ForAttempt {
 			continue
 		}
 		if p.sparesUntil == 0 {

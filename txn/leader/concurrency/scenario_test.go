@@ -115,7 +115,7 @@ func (s *shard) step(t *testing.T, d *datadriven.TestData) string {
 	case "read":
 		s.read(n, reads, d.HasArg("update"))
 	case "turn":
-		p := &Turn{Rank: n, Purpose: turn.ForRun, Eager: !d.HasArg("old"), Keys: turn.Keys{Stable: stable, Written: written}}
+		p := &Turn{Rank: n, Purpose: turn.ForAttempt, Eager: !d.HasArg("old"), Keys: turn.Keys{Stable: stable, Written: written}}
 		if d.HasArg("commit") {
 			p.Purpose = turn.ForCommit
 		} else if d.HasArg("moment") {

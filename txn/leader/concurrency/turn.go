@@ -202,7 +202,7 @@ func (m *Manager) Begin(now wire.Time, p *Turn) (e Event, waits bool) {
 	}
 	key, since, locked := m.oldestWriter(p)
 	passed := locked && m.waiting.letPass(p, key)
-	goesAhead := p.Purpose == turn.ForCommit || p.Purpose == turn.ForRun && p.Eager && !p.Pipelined && !passed
+	goesAhead := p.Purpose == turn.ForCommit || p.Purpose == turn.ForAttempt && p.Eager && !p.Pipelined && !passed
 	switch age := now.Sub(since); {
 	case !locked, goesAhead && age < m.Silence/2:
 		p.yielded = true

@@ -60,9 +60,9 @@ type Set struct {
 	LookAfter, due wire.Time
 	// durable is the result of [duty.NotDurable.DurableThrough] when the last pass began.
 	durable txn.Timestamp
-	// settled is the resolved timestamp after the op settledAt.
-	settled   txn.Timestamp
-	settledAt wire.Op
+	// resolved is the resolved timestamp after the op resolvedAt.
+	resolved   txn.Timestamp
+	resolvedAt wire.Op
 	// need is the latest time that a request has needed. It is not 0 after the first request.
 	need      txn.Timestamp
 	advanceAt wire.Time
@@ -125,7 +125,7 @@ func (w *Watch) due(now wire.Time) wire.Time {
 func (s *Set) Read(now wire.Time, wall txn.Timestamp, w *Watch) (reply txn.WatchReply, send bool, bad *txn.Refusal) {
 	s.skipForeignPast(w)
 	history, last := s.shard.State.History(), s.shard.State.Ownership().ValidThrough(w.Ownership)
-	reply, ok := history.Read(&w.WatchRequest, w.empty, min(s.settledTime(), last))
+	reply, ok := history.Read(&w.WatchRequest, w.empty, min(s.resolvedTime(), last))
 	if !ok {
 		return reply, false, &txn.Refusal{Reason: txn.ReasonTooOld, Detail: fmt.Sprintf(
 			"the shard has only the changes of the last %.1f s", float64(max(wall, s.shard.State.Clock())-history.Forgotten())/1e9)}
@@ -140,12 +140,12 @@ func (s *Set) Read(now wire.Time, wall txn.Timestamp, w *Watch) (reply txn.Watch
 	return reply, true, nil
 }
 
-// settledTime returns the shard's resolved timestamp. It is before all that is not durable.
-func (s *Set) settledTime() txn.Timestamp {
-	if op := s.shard.State.Applied(); s.settledAt != op {
-		s.settled, s.settledAt = s.shard.State.Settled(), op
+// resolvedTime returns the shard's resolved timestamp. It is before all that is not durable.
+func (s *Set) resolvedTime() txn.Timestamp {
+	if op := s.shard.State.Applied(); s.resolvedAt != op {
+		s.resolved, s.resolvedAt = s.shard.State.Resolved(), op
 	}
-	return min(s.settled, s.shard.NotDurable.DurableThrough())
+	return min(s.resolved, s.shard.NotDurable.DurableThrough())
 }
 
 // Advance moves the clock for the requests that need it.

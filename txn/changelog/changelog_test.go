@@ -93,7 +93,7 @@ func TestWatchesGetEachCommitOnceWholeAndInOrder(t *testing.T) {
 			}
 		}
 		w := watch.New(1, selected, txn.EndOf(0), ids)
-		for round := 0; w.Settled().Time < 1000 && round < 5000; round++ {
+		for round := 0; w.Resolved().Time < 1000 && round < 5000; round++ {
 			for _, q := range w.Requests() {
 				s := &shards[q.ID]
 				if r.IntN(20) == 0 {
