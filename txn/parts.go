@@ -28,3 +28,14 @@ func (p Parts) Fit(writes int) bool { return len(p) == writes && slices.IsSorted
 // OfPart returns the stamp of one part of a merged transaction. s is the result of [StampOf], which
 // leaves room for all parts. The first part has s itself.
 func (s Stamp) OfPart(part uint8) Stamp { return Stamp{s.Time, s.Tie + uint32(part)} }
+
+// RestoreKeys gives the writes of a merged transaction the keys that only its reads name, see
+// [Parts]. A write for which no read is left stays without a key, and is refused.
+func (w *Work) RestoreKeys() {
+	reads := w.Reads
+	for i := 0; i < len(w.Writes) && len(reads) > 0; i++ {
+		if len(w.Writes[i].Key) == 0 {
+			w.Writes[i].Key, reads = reads[0].Key, reads[1:]
+		}
+	}
+}

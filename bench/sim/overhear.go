@@ -86,7 +86,7 @@ func (p *process) overhearRequest(f *wire.Frame) {
 	switch kind, body := unwrap(f.Kind, f.Body); kind {
 	case wire.KindSubmit:
 		if m := new(txn.Submit); txn.SubmitBody.Decode(body, m) == nil {
-			p.noteCommit(m.ID, m.Work.Writes, m.Turn, len(m.Parts) > 0)
+			p.noteCommit(m.ID, &m.Work, m.Turn, len(m.Parts) > 0)
 		}
 	case wire.KindPrepare:
 		m := new(twopc.Prepare)
@@ -99,20 +99,21 @@ func (p *process) overhearRequest(f *wire.Frame) {
 				s.c.situations[mergedSum]++
 			}
 		}
-		p.noteCommit(m.ID, m.Work.Writes, m.Turn, len(m.Parts) > 0)
+		p.noteCommit(m.ID, &m.Work, m.Turn, len(m.Parts) > 0)
 	}
 }
 
-// noteCommit gives the ID of a commit to the runs that it may belong to.
-func (p *process) noteCommit(id txn.ID, writes []txn.Write, rank uint64, merged bool) {
+// noteCommit gives the ID of a commit to the attempts that it may belong to.
+func (p *process) noteCommit(id txn.ID, work *txn.Work, rank uint64, merged bool) {
 	p.overheard.seq = max(p.overheard.seq, id.Seq)
 	if merged {
 		p.overheard.merged[id] = true
+		work.RestoreKeys()
 	}
 	for _, c := range p.program.callers {
 		r := c.record
 		if r == nil || r.ended || !r.sealed || id.Seq <= r.afterSeq || slices.Contains(r.ids, id) ||
-			!slices.ContainsFunc(writes, func(w txn.Write) bool { return slices.Contains(r.written, string(w.Key)) }) {
+			!slices.ContainsFunc(work.Writes, func(w txn.Write) bool { return slices.Contains(r.written, string(w.Key)) }) {
 			continue
 		}
 		r.inTurn = rank != 0 && rank != turn.Urgent

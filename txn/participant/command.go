@@ -160,7 +160,7 @@ func checkClient(id txn.ID) *txn.Refusal {
 
 func (d *Decoder) checkTransaction(t Transaction, parts txn.Parts) *txn.Refusal {
 	if len(parts) > 0 {
-		restoreKeys(t.Work())
+		t.Work().RestoreKeys()
 	}
 	id := t.ID()
 	if bad := checkClient(id); bad != nil {
@@ -170,17 +170,6 @@ func (d *Decoder) checkTransaction(t Transaction, parts txn.Parts) *txn.Refusal 
 		return Malformed("the low-water mark %d is higher than the number of %v", t.LowWater(), id)
 	}
 	return d.CheckWorkAt(t.Work(), OwnershipOf(t))
-}
-
-// restoreKeys gives the writes of a merged transaction the keys that only its reads name, see
-// [txn.Parts]. A write for which no read is left stays without a key, and is refused.
-func restoreKeys(w *txn.Work) {
-	reads := w.Reads
-	for i := 0; i < len(w.Writes) && len(reads) > 0; i++ {
-		if len(w.Writes[i].Key) == 0 {
-			w.Writes[i].Key, reads = reads[0].Key, reads[1:]
-		}
-	}
 }
 
 // checkMembers requires that the participants are in ascending order, so that none appears twice,
