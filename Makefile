@@ -53,7 +53,7 @@ NODES := shard/server redis bench/history internal/opendir
 # `make commands` runs these. Their deadlines are real, and the race detector would see little: the
 # commands of anode run in processes of their own, and the Redis commands on large values are sequential.
 # A journal takes a disk for broken if a read needs ten seconds.
-COMMANDS := cmd/anode redis/internal/command shard/journal
+COMMANDS := cmd/anode redis/internal/command shard/journal bench/upgrade/stored
 # `make bpf-test` runs those of bpf, and all tests of these packages. `make slow` runs the others.
 LABORATORY := bench/offloadtest bench/netns bench/torture cmd/anode-lab
 # These need root for nearly everything.
@@ -136,7 +136,7 @@ bpf-test: ## test what needs root: kernel programs, offloads, the systemd unit, 
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -run "TestServiceOfTheShippedUnit|TestRootIsGivenUp|TestADemoTakesNoCommandsOfAHost" ./cmd/anode
 	ANODE_BPF_REQUIRED=1 $(RACE) -skip $(SLOW) ./bench/offloadtest
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -run $(SLOW) ./bench/offloadtest
-	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -p 1 $(addprefix ./,$(filter-out %/offload,$(LABORATORY)))
+	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -p 1 $(addprefix ./,$(filter-out %/offloadtest,$(LABORATORY)))
 
 .PHONY: bpf-fuzz
 bpf-fuzz: ## fuzz the kernel programs against their model for FUZZTIME; needs root
