@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -75,12 +76,21 @@ func (r release) unpack(t *testing.T, name string, nodes, shards int) *cluster {
 	return c
 }
 
+// timeOfDay matches the end of an expiry, as a Redis server and anode scan show it.
+var timeOfDay = regexp.MustCompile(`(until \d{5})\d{8}|(expires [\d-]+)T[\d:]+Z`)
+
+// linesToTheDay splits contents, and cuts their expiries to about a day. A leader can take a stall
+// of its machine for a step of the clocks, and a time to live then ends that much later in the day.
+func linesToTheDay(contents string) []string {
+	return strings.Split(timeOfDay.ReplaceAllString(strings.TrimSpace(contents), "$1$2"), "\n")
+}
+
 // compare checks that a cluster has what the release has shown.
 func (r release) compare(c *cluster) {
 	c.t.Helper()
 	text, err := os.ReadFile(r.file("contents.txt"))
 	c.must(err)
-	want, got := strings.Split(strings.TrimSpace(string(text)), "\n"), c.contents()
+	want, got := linesToTheDay(string(text)), linesToTheDay(strings.Join(c.contents(), "\n"))
 	for _, line := range want {
 		if !slices.Contains(got, line) {
 			c.t.Errorf("missing: %s", line)
