@@ -19,8 +19,8 @@ type scene struct {
 }
 
 // enter waits until the offloads do all the work. The seed is that of the faults.
-func enter(ctx context.Context, l *netns.Lab, seed uint64) (s *scene, err error) {
-	s = &scene{Lab: l}
+func enter(ctx context.Context, l *netns.Lab, seed uint64) (_ *scene, err error) {
+	s := &scene{Lab: l}
 	defer func() {
 		if err != nil {
 			s.leave()
