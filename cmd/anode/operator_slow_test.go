@@ -237,7 +237,9 @@ func (o *operator) outrun(db *client.Client) {
 
 // cutPower restarts a node without its shared memory.
 func (o *operator) cutPower(node string, meanwhile func()) {
-	var of struct{ Bootstrap uint64 }
+	var of struct {
+		Bootstrap uint64 `json:"Founding"`
+	}
 	text, err := os.ReadFile(filepath.Join(o.shelves[0].dir, "n1", "backup.json"))
 	succeeds(o.t, err, json.Unmarshal(text, &of))
 	_ = o.end(node, syscall.SIGKILL)
