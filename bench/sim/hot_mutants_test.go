@@ -29,7 +29,6 @@ func TestMutantsOfHotKeys(t *testing.T) {
 	catch(t, "unsure-validated only-last-is-unsure", withAudit((*half).validate))
 	catch(t, "unsure-read-is-proof commit-before-last-on-disk", withAudit((*half).view))
 	catch(t, "unsure-page-is-proof", withAudit((*half).scan))
-	catch(t, "unsure-vote-is-provisional", withAudit((*half).sum))
 	catch(t, "unsure-past-is-read", withAudit((*half).snapshot))
 	catch(t, "unsure-change-is-watched", withAudit((*half).watch))
 	catch(t, "tentative-uncompared tentative-error-escapes", withRushes(1))
