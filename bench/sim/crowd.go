@@ -16,7 +16,6 @@ import (
 const (
 	sharedRead    = "read that shared a request"
 	sharedSkipped = "shared read with a key that the leader skipped"
-	sharedOverdue = "shared read that was given up"
 	mergedCommit  = "commit merged with others"
 	mergedAcross  = "commit over several shards merged with others"
 	mergedSum     = "addition merged with others"

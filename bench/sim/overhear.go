@@ -170,7 +170,7 @@ func (p *process) countCoordinator() {
 	all, shared := p.coord.Stats(), p.coord.Shared()
 	for name, n := range map[string]uint64{
 		fastCommit: all.FastCommits, commitDelayed: all.Delayed, lastCommit: all.Last, withdrawnByClient: all.Withdrawn, plainHit: all.CachedReads,
-		sharedRead: shared.Reads, sharedSkipped: shared.Skipped, sharedOverdue: shared.Overdue,
+		sharedRead: shared.Reads, sharedSkipped: shared.Skipped,
 		mergedCommit: shared.Commits, mergedResent: shared.Resent, mergedLeft: shared.Left,
 	} {
 		if n > 0 {

@@ -60,7 +60,7 @@ func Situations(loss bool) (all []Situation) {
 		watchCommit, watchCompared, watchSameTime, watchExpired, watchResumed, watchTooOld, watchClock,
 		turnUsed, turnResent, turnHeld, turnDied, heldWrote, clientClosed, lockWaited, lockLost,
 		readOnlyOneRound, readOnlyValidated, readOnlyInSteps, scanOneRound, readByClient, readDeposed,
-		sharedRead, sharedSkipped, sharedOverdue, mergedCommit, mergedAcross, mergedSum, mergedResent, mergedLeft, mergedAsked,
+		sharedRead, sharedSkipped, mergedCommit, mergedAcross, mergedSum, mergedResent, mergedLeft, mergedAsked,
 		lastCommit, pipelinedCommit, withdrawnByClient, withdrawnVote, lastReleaseRun,
 		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastTimestamp, pastTooOld, pastAbandons,
 		kernelAlone, kernelFencedBetween, kernelFenceFound, kernelGapResumed, kernelFullResumed, kernelSwitched, kernelDetached,

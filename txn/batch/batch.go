@@ -38,9 +38,8 @@ type Stats struct {
 	// Reads counts the reads that were answered from a request that they shared with others, and
 	// Commits the transactions that were committed together with others.
 	Reads, Commits uint64
-	// Skipped counts the reads that were sent again alone because the leader had skipped a key, and
-	// Overdue those for which that was done because the answer was late.
-	Skipped, Overdue uint64
+	// Skipped counts the reads that were sent again alone because the leader had skipped a key.
+	Skipped uint64
 	// Resent counts the transactions that were sent again after a merged one had failed.
 	Resent uint64
 	// Left counts the callers that have left a merged transaction after it was sent.

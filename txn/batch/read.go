@@ -201,16 +201,14 @@ func (c *Coordinator) separateRead(k *call) {
 	c.separate(k)
 }
 
-// separateReads separates all members of a batch, and returns their number.
-func (c *Coordinator) separateReads(b *batch) (n uint64) {
+// separateReads separates all members of a batch.
+func (c *Coordinator) separateReads(b *batch) {
 	for i := range b.members {
 		if k := b.members[i].call; k != nil {
 			k.sent = c.now // or a far shard would never be given enough time
 			c.separateRead(k)
-			n++
 		}
 	}
-	return n
 }
 
 func (c *Coordinator) overdueAt(b *batch) wire.Time {
@@ -231,7 +229,7 @@ func (c *Coordinator) separateOverdue(now wire.Time) {
 			b.checked, r.sent = now, append(r.sent, b)
 			continue
 		}
-		c.stats.Overdue += c.separateReads(b)
+		c.separateReads(b)
 		c.Coordinator.Cancel(now, b.token)
 	}
 }

@@ -137,7 +137,7 @@ func slowShardsKeepTheirBatches() {
 	left := []uint64{p.read(false, c.key(0, "a")), p.read(false, c.key(0, "b"))}
 	p.iterate()
 	c.wait(times.BatchOverdue + 2*trip)
-	expect(p.Shared().Overdue == 0, "%d reads were sent again alone", p.Shared().Overdue)
+	expect(len(p.batches) == 2, "%d batches are under way after the delay", len(p.batches))
 	p.Cancel(c.now, left[0])
 	p.Cancel(c.now, left[1])
 	c.wait(times.BatchOverdue + 2*trip)
