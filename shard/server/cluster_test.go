@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard/server"
@@ -184,7 +185,10 @@ func (c *cluster) leader(g topology.ID) string {
 	var name string
 	c.eventually(fmt.Sprintf("shard %d has a leader that serves", g), func() bool {
 		for _, member := range c.topology.Groups[g].Members {
-			if c.nodes[member] != nil && c.status(member, g).Role.Serving {
+			if c.nodes[member] == nil {
+				continue
+			}
+			if s := c.status(member, g); s.Role.Serving && s.Level >= feature.Oldest {
 				name = member
 				return true
 			}
