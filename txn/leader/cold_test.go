@@ -20,6 +20,7 @@ var coldScenarios = []struct {
 	{wholeLevelWaitsForAll, []string{"whole-level-beside-old-shard", "level-told-before-disk"}},
 	{levelIsNotToldBeforeRollback, []string{"level-told-before-rollback"}},
 	{servesFromTheFloor, []string{"serves-below-floor"}},
+	{servesWithAnAppliedLog, []string{"raises-overlap"}},
 	{oldEntriesKeepTheirMeaning, []string{"last-without-level", "spares-at-old-level"}},
 	{raisesAfterRollback, []string{"serves-after-rollback"}},
 	{newShardAsksNobody, []string{"empty-shard-polls"}},

@@ -69,6 +69,35 @@ func servesFromTheFloor() string {
 	return ""
 }
 
+// servesWithAnAppliedLog lets the last member allow a higher level while the first raise is in the
+// log. A leader that loses count of its commands never ends a move, and never replies early.
+func servesWithAnAppliedLog() string {
+	o := newShardAt(panics{}, Config{}, 1, feature.First)
+	o.Lead(0, 3)
+	tick := func(allowed wire.Level) {
+		o.SetLevel(allowed)
+		o.Tick(o.now.Add(wire.Millisecond))
+		o.takeReady()
+	}
+	applyFirst := func() {
+		first := o.pending[0]
+		o.pending = o.pending[1:]
+		o.log(first)
+	}
+	tick(feature.Oldest)
+	tick(feature.Newest)
+	applyFirst()
+	o.send(wire.KindOpenSession, enc(&txn.OpenSession{Client: me + 1, First: 1}))
+	tick(feature.Newest)
+	for len(o.pending) > 0 {
+		applyFirst()
+	}
+	if u := &o.unapplied; u.applied != u.proposed() || o.s.Level() != feature.Newest {
+		return fmt.Sprintf("%d of %d commands count as applied, at level %d", u.applied, u.proposed(), o.s.Level())
+	}
+	return ""
+}
+
 // oldEntriesKeepTheirMeaning replays entries with fields that their level ignores.
 func oldEntriesKeepTheirMeaning() string {
 	o := newShardAt(panics{}, Config{}, 1, feature.Turns-1)

@@ -82,7 +82,11 @@ func (l *Leader) Tick(now wire.Time) {
 	}
 	if l.role == raising {
 		l.levels.poll.Tick(now)
-		l.carryOut(l.levels.raise(l.state.Level()))
+		// One raise at a time, because each can end this term. The next term must begin with a log
+		// that is applied: it takes all commands that follow for its own.
+		if l.inFlight.len() == 0 {
+			l.carryOut(l.levels.raise(l.state.Level()))
+		}
 	}
 	if l.role == leading {
 		l.shard.Others.Tick(now)
