@@ -183,6 +183,9 @@ func (c *Cluster) StartNode(ctx context.Context, i int) error {
 	}
 	if c.dir != "" {
 		cfg.DataDir = filepath.Join(c.dir, cfg.Name)
+		if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
+			return err
+		}
 	}
 	if c.cfg.Clock != nil {
 		cfg.Clock = c.cfg.Clock(i)
