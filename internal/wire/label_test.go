@@ -2,10 +2,9 @@ package wire
 
 import "testing"
 
-// Without keys, a frame counts in its own bootstrap only. Earlier versions use the zero Keys, and
-// work with every bootstrap.
+// Without keys, a frame counts in its own bootstrap only.
 func TestLabelsKeepBootstrapsApart(t *testing.T) {
-	one, other, earlier := Keys{}.Bootstrapped(1), Keys{}.Bootstrapped(2), Keys{}
+	one, other, none := Keys{}.Bootstrapped(1), Keys{}.Bootstrapped(2), Keys{}
 	if !one.Open() || !one.Replica.Zero() {
 		t.Error("a label counts as a key")
 	}
@@ -13,7 +12,7 @@ func TestLabelsKeepBootstrapsApart(t *testing.T) {
 		for i, c := range []struct {
 			from, to Keys
 			valid    bool
-		}{{one, one, true}, {one, other, false}, {one, earlier, true}, {earlier, one, true}} {
+		}{{one, one, true}, {one, other, false}, {none, one, false}} {
 			raw := (&Frame{Header: Header{Kind: kind}}).AppendHeader(nil)
 			if c.from.For(kind).Seal(raw); c.to.Verify(kind, raw) != c.valid {
 				t.Errorf("%v, case %d: valid is not %v", kind, i, c.valid)

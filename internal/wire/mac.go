@@ -17,8 +17,7 @@ const KeySize = 16
 type Key struct{ k0, k1 uint64 }
 
 // labelMark in k1 makes a Key a label. The kernel programs have the same number. A label is no
-// secret: k0 is a bootstrap number, which stands in the frames in place of their MAC. A label
-// accepts frames with this number, and those with 0, which earlier versions send.
+// secret: k0 is a bootstrap number, which stands in the frames in place of their MAC.
 const labelMark = 0x6c6562616c0df09d
 
 // NewKey returns the key with these bytes.
@@ -81,7 +80,7 @@ func (k Key) Verify(frame []byte) bool {
 	}
 	got := binary.LittleEndian.Uint64(frame[offMAC:])
 	if k.k1 == labelMark {
-		return got == k.k0 || got == 0
+		return got == k.k0
 	}
 	want := k.sum(frame)
 	binary.LittleEndian.PutUint64(frame[offMAC:], got)
