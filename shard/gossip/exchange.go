@@ -115,9 +115,6 @@ func (c *Core) question(to wire.Addr, nonce, proof wire.Op, news *metadata.News)
 // answer answers a question. Only the base ports of nodes and proved addresses get news, which can
 // be larger than the question.
 func (c *Core) answer(wall int64, question *Message) {
-	if question.Bytes == 0 { // from a node that is too old to take part in a bootstrap
-		return
-	}
 	from, got := question.Addr, question.News
 	c.meet(from, got)
 	i := c.sender(question)
