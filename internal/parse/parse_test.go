@@ -41,6 +41,7 @@ func TestText(t *testing.T) {
 		inUTF16(ByteOrderMark+text, binary.LittleEndian): text, inUTF16(text, binary.LittleEndian): "!save it as UTF-8",
 		inUTF16(ByteOrderMark+text, binary.BigEndian): text, inUTF16(text, binary.BigEndian): "!save it as UTF-8",
 		"\xff\xfe\x00\x00a\x00\x00\x00": "!save it as UTF-8", ByteOrderMark + "M\xfcller": "M\xfcller",
+		"\xff\xfe\x3d\xd8a\x00": "\ufffda",
 	})
 }
 
