@@ -16,7 +16,8 @@ func labelled(c Config, bootstrap uint64) Config {
 	return c
 }
 
-// Without keys, the programs acknowledge and count the frames of their own bootstrap only.
+// Without keys, the programs acknowledge and count the frames of their own bootstrap, and those
+// without a label.
 func TestLabelsKeepBootstrapsApart(t *testing.T) {
 	const own, other = 7, 8
 	for _, h := range hooks {
@@ -25,14 +26,14 @@ func TestLabelsKeepBootstrapsApart(t *testing.T) {
 			if err := open(t, k, Key{replicaAddr(1), testShard}).Arm(c, 4); err != nil {
 				t.Fatal(err)
 			}
-			for _, bootstrap := range []uint64{other, 0} {
-				if v, _ := h.run(t, k, toFollower(accept(labelled(c, bootstrap), testShard, 5, nil))); v != model.Pass {
-					t.Errorf("an entry with label %d: verdict %d", bootstrap, v)
-				}
+			if v, _ := h.run(t, k, toFollower(accept(labelled(c, other), testShard, 5, nil))); v != model.Pass {
+				t.Errorf("an entry of another founding: verdict %d", v)
 			}
-			v, out := h.run(t, k, toFollower(accept(c, testShard, 5, nil)))
-			if label := binary.LittleEndian.Uint64(out[len(out)-8:]); v != model.Answer || label != own {
-				t.Errorf("an entry with its own label: verdict %d, label %d", v, label)
+			for i, bootstrap := range []uint64{own, 0} {
+				v, out := h.run(t, k, toFollower(accept(labelled(c, bootstrap), testShard, wire.Op(5+i), nil)))
+				if label := binary.LittleEndian.Uint64(out[len(out)-8:]); v != model.Answer || label != own {
+					t.Errorf("an entry with label %d: verdict %d, label %d", bootstrap, v, label)
+				}
 			}
 
 			c.Self = 0
@@ -43,7 +44,7 @@ func TestLabelsKeepBootstrapsApart(t *testing.T) {
 			for _, ack := range []struct {
 				bootstrap  uint64
 				op, chosen wire.Op
-			}{{own, 1, 1}, {other, 2, 1}, {0, 3, 1}, {own, 3, 3}} {
+			}{{own, 1, 1}, {other, 2, 1}, {0, 3, 3}} {
 				if h.run(t, k, toLeader(labelled(c, ack.bootstrap), 1, ack.op)); s.Chosen() != ack.chosen {
 					t.Errorf("%+v: op %d is chosen", ack, s.Chosen())
 				}

@@ -99,7 +99,7 @@ static __always_inline enum reason check_mac(struct packet *p, __u32 length, con
 	if (!k0 && !k1)
 		return REASON_NONE;
 	if (k1 == LABEL_MARK)
-		return got == k0 ? REASON_NONE : REASON_WRONG_MAC;
+		return got == k0 || !got ? REASON_NONE : REASON_WRONG_MAC;
 	p->frame.mac = 0;
 	want = siphash(frame_parts(p), length, k0, k1);
 	p->frame.mac = got;

@@ -17,7 +17,9 @@ const KeySize = 16
 type Key struct{ k0, k1 uint64 }
 
 // labelMark in k1 makes a Key a label. The kernel programs have the same number. A label is no
-// secret: k0 is a bootstrap number, which stands in the frames in place of their MAC.
+// secret: k0 is a bootstrap number, which stands in the frames in place of their MAC. A label
+// accepts frames with this number, and those with 0, because the transport knows no bootstrap
+// number when it probes a path.
 const labelMark = 0x6c6562616c0df09d
 
 // NewKey returns the key with these bytes.
@@ -80,7 +82,7 @@ func (k Key) Verify(frame []byte) bool {
 	}
 	got := binary.LittleEndian.Uint64(frame[offMAC:])
 	if k.k1 == labelMark {
-		return got == k.k0
+		return got == k.k0 || got == 0
 	}
 	want := k.sum(frame)
 	binary.LittleEndian.PutUint64(frame[offMAC:], got)
