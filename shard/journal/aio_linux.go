@@ -17,8 +17,9 @@ import (
 // runtime looks every 20 µs whether a goroutine needs the processor. With a thousand small writes a
 // second, a node spent a third of its processor time on that, and on switching between threads.
 //
-// So the call that begins a request should not block: a write does not extend its file, and is
-// synced by a second request. With O_DSYNC, the system sometimes syncs within the call.
+// So the call that begins a request should not block, and a write does not extend its file. The
+// call does not forbid blocking by RWF_NOWAIT, because XFS would refuse each write that changes the
+// time of the file, and other file systems all writes.
 type asyncWriter struct {
 	context uintptr
 	// ended is an eventfd that the system signals when a request ends. The poller reports each
@@ -54,7 +55,6 @@ type ioEvent struct {
 
 const (
 	commandWrite = 8 // IOCB_CMD_PWRITEV
-	commandSync  = 3 // IOCB_CMD_FDSYNC
 	flagSignal   = 1 // IOCB_FLAG_RESFD
 )
 
@@ -110,15 +110,12 @@ func writeAsync(f *os.File, offset int64, parts ...[]byte) error {
 		w.parts = append(w.parts, unix.Iovec{Base: &p[0]})
 		w.parts[i].SetLen(len(p))
 	}
-	// With RWF_NOWAIT, the system refuses many of the writes that would block.
-	n, err := w.do(&iocb{command: commandWrite, rwFlags: unix.RWF_NOWAIT, file: uint32(f.Fd()),
+	// One request lets the drive sync this write alone (FUA), and not its whole cache.
+	n, err := w.do(&iocb{command: commandWrite, rwFlags: unix.RWF_DSYNC, file: uint32(f.Fd()),
 		data: uint64(uintptr(unsafe.Pointer(&w.parts[0]))), length: uint64(len(parts)), offset: offset})
 	clear(w.parts)
 	if err == nil && n < totalLen(parts) {
 		return unix.EAGAIN
-	}
-	if err == nil {
-		_, err = w.do(&iocb{command: commandSync, file: uint32(f.Fd())})
 	}
 	switch {
 	case err == nil:
@@ -132,21 +129,19 @@ func writeAsync(f *os.File, offset int64, parts ...[]byte) error {
 // do returns the result of a request when it has ended.
 func (w *asyncWriter) do(request *iocb) (int, error) {
 	request.flags, request.signalTo = flagSignal, w.ended
-	var e unix.Errno
-	if request.command == commandWrite {
-		// On a frozen file system this blocks in spite of RWF_NOWAIT. The runtime must know about
-		// it, or the next garbage collection would wait for it, and with that the whole process.
-		_, _, e = unix.Syscall(unix.SYS_IO_SUBMIT, w.context, 1, uintptr(unsafe.Pointer(&request)))
-	} else { // a thread of the system syncs
-		_, _, e = unix.RawSyscall(unix.SYS_IO_SUBMIT, w.context, 1, uintptr(unsafe.Pointer(&request)))
-	}
-	if e != 0 {
-		return 0, e
-	}
 	var event ioEvent
+	submitted := false
+	// The request begins within Read, because Read forgets the signals before it.
 	err := w.poll.Read(func(uintptr) bool {
-		n, _, _ := unix.RawSyscall6(unix.SYS_IO_GETEVENTS, w.context, 0, 1, uintptr(unsafe.Pointer(&event)), 0, 0)
-		return n == 1
+		if submitted {
+			n, _, _ := unix.RawSyscall6(unix.SYS_IO_GETEVENTS, w.context, 0, 1, uintptr(unsafe.Pointer(&event)), 0, 0)
+			return n == 1
+		}
+		// On a frozen file system this blocks. The runtime must know about it, or the next garbage
+		// collection would wait for it, and with that the whole process.
+		_, _, e := unix.Syscall(unix.SYS_IO_SUBMIT, w.context, 1, uintptr(unsafe.Pointer(&request)))
+		submitted, event.result = true, -int64(e)
+		return e != 0
 	})
 	if err == nil && event.result < 0 {
 		err = unix.Errno(-event.result)
