@@ -113,6 +113,9 @@ func (r *reader) run(from start) uint64 {
 		if err != nil || t.detached {
 			return t.next + 1
 		}
+		if !done() {
+			j.writer.ask(want.end)
+		}
 		select {
 		case <-r.asked:
 		case <-time.After(patience):

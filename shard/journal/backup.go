@@ -27,6 +27,8 @@ type Backup struct {
 	scanner    *scanner
 	// to is the directory of the present journal. A replica with a new disk begins another one.
 	to string
+	// last is the newest segment of the journal at the last update.
+	last segmentID
 	// copied says how far the segments are copied that cannot be linked.
 	copied map[uint64]place
 	// newest is the newest checkpoint at the last update, or 0. updated says that there was an
@@ -167,7 +169,7 @@ func (b *Backup) update() (rest func(context.Context) error, err error) {
 	if damaged == nil && b.updated && b.newest < needed {
 		damaged = b.findGap(b.newest, needed)
 	}
-	b.newest, b.updated = newest, true
+	b.newest, b.updated, b.last = newest, true, d.segments[len(d.segments)-1].segmentID
 	if from, to := b.from, b.to; len(lacking(to, present)) > 0 {
 		rest = func(ctx context.Context) error { return b.addCheckpoints(ctx, from, to, present) }
 	}
@@ -186,7 +188,7 @@ func (b *Backup) follow(d *disk) error {
 		for _, path := range opendir.Glob(to, "*"+unfinished) { // left by a process that was killed
 			_ = os.Remove(path) // it only takes space
 		}
-		b.to, b.copied, b.updated = to, map[uint64]place{}, false
+		b.to, b.copied, b.updated, b.last = to, map[uint64]place{}, false, segmentID{}
 	}
 	if held := hold(numbered(b.from, segmentPrefix, d.segments[len(d.segments)-1].Segment)); held != nil {
 		b.Close()
@@ -198,9 +200,9 @@ func (b *Backup) follow(d *disk) error {
 // addSegments adds all that the journal has behind the beginning of the backup. A new backup begins
 // at needed, before which the journal may reuse its segments at any time.
 func (b *Backup) addSegments(d *disk, needed uint64) (damaged, err error) {
-	from := needed
+	from, saved := needed, &disk{}
 	if have, err := b.saved.survey(b.to); err == nil {
-		from = have.segments[0].first
+		from, saved = have.segments[0].first, have
 	}
 	if have, _ := list(b.to, checkpointPrefix); len(have) > 0 { // somebody may have removed segments
 		from = min(from, have[0])
@@ -211,12 +213,18 @@ func (b *Backup) addSegments(d *disk, needed uint64) (damaged, err error) {
 		if s.end <= from {
 			continue
 		}
+		if err := b.replaceTail(saved, s); err != nil {
+			return nil, err
+		}
 		switch err := b.addSegment(s, i == len(d.segments)-1); {
 		case err == nil:
 		case !errors.Is(err, errDamaged):
 			return nil, err
 		case s.end > needed: // the rest can be of use with the next checkpoint
 			damaged = errors.Join(damaged, err)
+		}
+		if err := b.dropTail(saved, s); err != nil {
+			return nil, err
 		}
 	}
 	return damaged, nil
@@ -256,7 +264,8 @@ func (b *Backup) addSegment(s segment, newest bool) error {
 		if !newest {
 			return nil
 		}
-		if err := b.unlink(s); err != nil {
+		// Earlier versions link the newest one, too.
+		if err := b.copyAnew(s, to); err != nil {
 			return err
 		}
 	}
@@ -286,14 +295,17 @@ func (b *Backup) addSegment(s segment, newest bool) error {
 	return fmt.Errorf("%s: %w: the backup has a gap from there to the next checkpoint", from, errDamaged)
 }
 
-// unlink replaces the link to a segment by a copy. Earlier versions link the newest one, too.
-func (b *Backup) unlink(s segment) error {
-	path := numbered(b.to, segmentPrefix, s.Segment)
-	in, err := os.Open(path)
+// copyAnew replaces a segment of the backup by a copy of a file.
+func (b *Backup) copyAnew(s segment, from string) error {
+	in, err := os.Open(from)
+	if errors.Is(err, fs.ErrNotExist) {
+		return errMoved
+	}
 	if err != nil {
 		return err
 	}
 	defer in.Close()
+	path := numbered(b.to, segmentPrefix, s.Segment)
 	delete(b.copied, s.Segment)
 	if _, err := b.copyBatches(s, in, path+unfinished); err != nil {
 		return err

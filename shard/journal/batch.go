@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
@@ -56,6 +57,11 @@ const (
 	sameWrite
 	// listed: the manifest covers this segment. It is only set in the first batch of a segment.
 	listed
+	// inNodeLog: the node log had records beyond the beginning of the batch. A log without them is
+	// an old copy.
+	inNodeLog
+	// fromNodeLog: a backup has made the segment from the node log, see backup_tail.go.
+	fromNodeLog
 )
 
 // segmentID is the same in all batches of a segment, and in no others. Without it, batches from the
@@ -84,7 +90,7 @@ var (
 // seal writes the header in front of the data, which is at b[headerSize:] and continues in more. It
 // returns the checksum.
 func (h header) seal(b []byte, more ...[]byte) uint32 {
-	h.Magic, h.Version, h.Length = batchMagic, version, uint32(len(b)-headerSize+totalLen(more))
+	h.Magic, h.Version, h.Length = batchMagic, cmp.Or(h.Version, version), uint32(len(b)-headerSize+totalLen(more))
 	if _, err := binary.Encode(b, binary.LittleEndian, &h); err != nil {
 		panic(err) // headerSize is its size
 	}
@@ -114,12 +120,14 @@ type scanner struct {
 	// or cannot be read further.
 	buffer []byte
 	offset int64
+	// failed says that a read has failed before the end of the file.
+	failed bool
 }
 
 func newScanner() *scanner { return &scanner{buffer: make([]byte, 0, maxBatch/16)} }
 
 // reset continues with another file.
-func (s *scanner) reset(file io.ReaderAt) { s.file, s.buffer = file, s.buffer[:0] }
+func (s *scanner) reset(file io.ReaderAt) { s.file, s.buffer, s.failed = file, s.buffer[:0], false }
 
 // bytes returns a part of the file, or nil if it cannot be read. It is valid until the next call.
 func (s *scanner) bytes(offset int64, n int) []byte {
@@ -127,7 +135,8 @@ func (s *scanner) bytes(offset int64, n int) []byte {
 		s.buffer = make([]byte, 0, maxBatch)
 	}
 	if offset < s.offset || offset+int64(n) > s.offset+int64(len(s.buffer)) {
-		read, _ := s.file.ReadAt(s.buffer[:cap(s.buffer)], offset) // what cannot be read is damaged
+		read, err := s.file.ReadAt(s.buffer[:cap(s.buffer)], offset) // what cannot be read is damaged
+		s.failed = s.failed || err != nil && !errors.Is(err, io.EOF)
 		s.buffer, s.offset = s.buffer[:read], offset
 	}
 	b := s.buffer[offset-s.offset:]

@@ -215,6 +215,7 @@ func (c *Checkpoint) commit() error {
 		return err
 	}
 	j := c.journal
+	j.writer.ask(c.end)
 	for j.writer.synced.Load() < c.end {
 		select {
 		case <-j.writer.ended:

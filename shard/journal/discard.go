@@ -59,7 +59,13 @@ func discarded(path string) bool {
 		return false
 	}
 	segments, err := list(path, segmentPrefix)
-	return len(segments) > 0 || !errors.Is(err, unix.ENOTDIR) && strings.TrimRight(name, "0123456789") == "journal-"
+	return len(segments) > 0 || !errors.Is(err, unix.ENOTDIR) && ofNode(name)
+}
+
+// ofNode reports whether a path has the name that a node gives a journal, in use or discarded.
+func ofNode(path string) bool {
+	name := strings.TrimSuffix(filepath.Base(path), leftSuffix)
+	return strings.TrimRight(name, "0123456789") == "journal-"
 }
 
 // hold opens a segment, and so tells [Sweep] that a backup follows its journal. It returns nil if

@@ -36,6 +36,24 @@
 // is ever written again in the same segment, because after a failed sync the system may regard data
 // as written that is not. Every process begins a new segment, too.
 //
+// # The node log
+//
+// Without a shared ring, the journals of a node share their synced writes. A [NodeLog] takes the
+// newest part of each stream as a piece (piece.go), and each journal writes its segments later. A
+// record is durable when it and all earlier bytes of its stream are synced, in the node log or in a
+// segment. Large amounts go only to the segments.
+//
+//   - The log reuses its files in laps, and never drops what no segment has (nodelog_lap.go).
+//   - A marker says that a journal needs the log (marker.go).
+//   - A start moves the pieces into the segments before it opens a journal (drain.go). Each piece
+//     says how far its stream was durable, so the start notices a journal that ends too early.
+//   - After a failed write, the journals write their segments at once, until the log has begun new
+//     files (nodelog_repair.go).
+//
+// The log is damaged if a valid batch follows an invalid one, or if it has less than its manifest
+// says. That may have taken a piece of any journal. So a journal is incomplete unless it has a
+// piece behind the last damage, and gets all that this piece reports as durable.
+//
 // # Checkpoints
 //
 // A checkpoint is a file with the state after some op. The records behind it restate the view and

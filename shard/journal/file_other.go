@@ -25,6 +25,8 @@ func (*systemFile) extend(int64) bool { return false }
 
 func reserve(f *os.File, _, to int64) error { return f.Truncate(to) }
 
+func writeInPlace(string) {}
+
 func onOverlay(string) bool { return false }
 
 const mapPopulated = unix.MAP_SHARED

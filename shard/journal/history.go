@@ -145,7 +145,7 @@ func (h *History) Tail(checkpoint uint64, state Loader) func(done func() bool) (
 			t.begin(head.Op, head.Position)
 			t.reached = checkpoint
 		}
-		if slices.ContainsFunc(h.disk.segments, func(s segment) bool { return t.in != segmentID{} && s.Segment > t.in.Segment && s.first < t.next }) {
+		if slices.ContainsFunc(h.disk.segments, t.replacedBy) {
 			return 0, nil
 		}
 		// After a snapshot has replaced the state, only a checkpoint continues it.
@@ -163,6 +163,11 @@ type tail struct {
 	at place
 	// reached is the position up to which the stream has continued the state.
 	reached uint64
+}
+
+// replacedBy reports whether a segment has replaced a part of what was read.
+func (t *tail) replacedBy(s segment) bool {
+	return t.in != segmentID{} && t.in != s.segmentID && s.Segment >= t.in.Segment && s.first < t.next
 }
 
 // read feeds the stream. It returns an error if a part of it is missing.
@@ -193,7 +198,7 @@ func (h *History) read(t *tail, done func() bool) error {
 }
 
 func (t *tail) readSegment(s segment, from *scanner, done func() bool) {
-	if t.in != s.segmentID {
+	if t.in != s.segmentID || s.flags&fromNodeLog != 0 { // the file may be another one by now
 		t.in, t.at = s.segmentID, place{position: s.first}
 	}
 	for t.at.position < s.end && !done() {

@@ -109,3 +109,34 @@ func TestMutantsOfTheManifest(t *testing.T) {
 		mutant.Catch(t, name, "a journal that has lost a part of its files", func() string { return story(t) })
 	}
 }
+
+func TestMutantsOfTheNodeLog(t *testing.T) {
+	for story, names := range map[string][]string{
+		"large records are written once":             {"large-logged"},
+		"the files of a shard hang":                  {"stalled-shard-overwritten"},
+		"the log fails":                              {"failed-piece-counts", "failed-log-goes-on"},
+		"the log hangs":                              {"logged-record-ages"},
+		"damage to each block of the log":            {"log-damage-unnoticed", "old-damage-counts"},
+		"damage to the last segment write":           {"short-journal-is-torn"},
+		"a log that does not fit":                    {"marker-ignored", "old-log-copy-counts", "short-log-unnoticed"},
+		"a removed marker":                           {"unmarked-not-drained", "lost-marker-unrepaired"},
+		"files of the log are removed":               {"lost-log-unrepaired", "repair-copies-nothing"},
+		"an orderly stop":                            {"marker-of-this-version"},
+		"a journal that cannot be closed":            {"needed-log-removed"},
+		"a close that ends late":                     {"late-close-leaves"},
+		"a log that cannot be read":                  {"unreadable-log-is-torn"},
+		"a backup of a node that has lost a segment": {"tail-replaces-segment"},
+		"a cut tail":                                 {"older-incarnation-counts"},
+		"deleted data":                               {"trim-skips-log"},
+		"a backup of a killed node":                  {"backup-without-tail"},
+		"a backup goes on after its tail":            {"tail-hides-segment"},
+	} {
+		for _, name := range names {
+			mutant.Catch(t, name, story, func() string { return nodeLogStories[story](t) })
+		}
+	}
+	for _, name := range []string{"logged-before-written", "piece-after-hole", "lap-freed-early", "former-lap-counts",
+		"drain-trusts-last-batch", "marker-removal-unsynced"} {
+		mutant.Catch(t, name, "seeds of the node log", mutant.Seeds(500, func(seed int64) string { return runSeed(t, seed, map[string]int{}) }))
+	}
+}

@@ -54,9 +54,23 @@ func Check(dir string, owner Owner) error {
 }
 
 func open(cfg Config, state Loader, f files) (*Journal, *paxos.SavedState, error) {
+	j, saved, err := newJournal(cfg, state, f)
+	if err == nil {
+		go j.writer.run()
+	}
+	return j, saved, err
+}
+
+// newJournal opens a journal whose writer does not run yet.
+func newJournal(cfg Config, state Loader, f files) (*Journal, *paxos.SavedState, error) {
 	cfg.SegmentBytes = cmp.Or(cfg.SegmentBytes, defaultSegment)
 	cfg.RingBytes = cmp.Or(cfg.RingBytes, defaultRing)
 	cfg.KeepBytes = cmp.Or(cfg.KeepBytes, defaultKeep)
+	if cfg.NodeLog != nil {
+		if err := cfg.NodeLog.drainOwn(&cfg, f); err != nil {
+			return nil, nil, err
+		}
+	}
 	dir, err := opendir.Open(cfg.Dir)
 	if err != nil {
 		return nil, nil, fmt.Errorf("open the journal: %w", err)
@@ -193,12 +207,7 @@ func (j *Journal) resume(d *disk, r *replay) (err error) {
 		begin = min(d.end-uint64(len(d.tail)), r.whole)
 		rest = d.tail[:r.whole-begin]
 	}
-	j.id = segmentID{Journal: d.journal, Owner: j.cfg.Owner, Incarnation: j.cfg.Incarnation, Segment: d.last}
-	if j.id.Journal == 0 {
-		var b [8]byte
-		_, _ = rand.Read(b[:])
-		j.id.Journal = le.Uint64(b[:]) | 1
-	}
+	j.id = segmentID{Journal: cmp.Or(d.journal, newJournalID()), Owner: j.cfg.Owner, Incarnation: j.cfg.Incarnation, Segment: d.last}
 	for _, path := range opendir.Glob(j.cfg.Dir, "*"+unfinished) {
 		if err := j.files.remove(path); err != nil {
 			return err
@@ -240,16 +249,40 @@ func (j *Journal) resume(d *disk, r *replay) (err error) {
 		}
 	}
 	j.inherit(d, s)
-	j.writer = &writer{ring: j.ring, segments: s, shared: shared, wrote: j.cfg.Wrote,
+	j.writer = &writer{ring: j.ring, segments: s, shared: shared, wrote: j.cfg.Wrote, limit: uint64(j.cfg.RingBytes / 2),
 		wake: make(chan struct{}, 1), closing: make(chan struct{}), killed: make(chan struct{}), ended: make(chan struct{})}
 	if shared {
 		j.writer.beat = beat{origin: j.cfg.Beat, delay: j.cfg.Delay}
 	}
 	j.writer.synced.Store(s.position)
 	j.writer.stats = Stats{Position: s.position, SinceCheckpoint: d.read, Checkpoint: j.loaded}
+	if err := j.joinNodeLog(); err != nil {
+		return err
+	}
 	_ = j.lostFile() // notes which files there are
-	go j.writer.run()
 	return nil
+}
+
+// newJournalID returns a random number that is not 0.
+func newJournalID() uint64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // it never fails
+	return le.Uint64(b[:]) | 1
+}
+
+// joinNodeLog makes the journal a member of the node log, if there is one. The new segment has
+// recorded what an old marker says.
+func (j *Journal) joinNodeLog() error {
+	log, w := j.cfg.NodeLog, j.writer
+	if log == nil {
+		return removeMarker(j.cfg.Dir, j.files)
+	}
+	w.member = &member{log: log, writer: w, stream: j.id.stream()}
+	w.beat, w.limit = beat{delay: memberDelay}, min(w.limit, memberBytes)
+	if err := log.join(j.cfg.Dir, w.member); err != nil {
+		return err
+	}
+	return writeMarker(j.cfg.Dir, j.files)
 }
 
 // inherit adds the files of earlier processes to those that may be reused one day.

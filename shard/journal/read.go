@@ -30,7 +30,7 @@ func numbered(dir, prefix string, number uint64) string {
 	return filepath.Join(dir, fmt.Sprintf("%s%016x", prefix, number))
 }
 
-// list returns the numbers of the files that have a prefix, in order.
+// list returns the numbers of the files that have a prefix, in order. It leaves out the marker.
 func list(dir, prefix string) (numbers []uint64, err error) {
 	entries, err := os.ReadDir(dir) // sorted
 	if err != nil {
@@ -38,7 +38,7 @@ func list(dir, prefix string) (numbers []uint64, err error) {
 	}
 	for _, e := range entries {
 		if digits, ok := strings.CutPrefix(e.Name(), prefix); ok {
-			if n, err := strconv.ParseUint(digits, 16, 64); err == nil {
+			if n, err := strconv.ParseUint(digits, 16, 64); err == nil && n != markerNumber {
 				numbers = append(numbers, n)
 			}
 		}
@@ -52,6 +52,7 @@ func list(dir, prefix string) (numbers []uint64, err error) {
 type segment struct {
 	segmentID
 	first, end uint64
+	flags      flags
 }
 
 // disk is what earlier processes have left in the segments.
@@ -77,6 +78,8 @@ type disk struct {
 	// or zero.
 	listed   bool
 	expected extent
+	// logReach is a position that the node log has reached, as the newest segment shows.
+	logReach uint64
 }
 
 // readSegments reads the first batch of each segment, the newest first. If it cannot read a
@@ -123,7 +126,7 @@ func (d *disk) addSegments(owner Owner, first func(*disk, uint64) (header, error
 			d.listed = h.Flags&listed != 0
 		}
 		d.journal = h.Journal
-		d.segments = append([]segment{{h.segmentID, h.Position, end}}, d.segments...)
+		d.segments = append([]segment{{h.segmentID, h.Position, end, h.Flags}}, d.segments...)
 	}
 	return d, nil
 }
@@ -183,6 +186,9 @@ func (d *disk) replay(r *replay) error {
 		d.corrupt = errCorrupt
 	}
 	d.corrupt = cmp.Or(d.corrupt, d.lostEnd())
+	if d.corrupt == nil && marked(d.dir) {
+		d.corrupt = errNoNodeLog
+	}
 	return nil
 }
 

@@ -91,10 +91,16 @@ func (j *Journal) RepairFiles(create bool) (lost, err error) {
 	return lost, moved
 }
 
-// lostFile checks the manifest, the newest checkpoint and the segments that continue it.
+// lostFile checks the manifest, the marker, the newest checkpoint and the segments that continue
+// it.
 func (j *Journal) lostFile() error {
 	if err := j.dir.CheckFile(manifestName); err != nil {
 		return err
+	}
+	if j.writer.member != nil {
+		if err := j.dir.CheckFile(markerPath("")); err != nil {
+			return err
+		}
 	}
 	covered, used := j.covered.Load(), j.writer.segments.used
 	if covered != 0 && covered >= j.gap.position.Load() {
@@ -105,7 +111,7 @@ func (j *Journal) lostFile() error {
 	}
 	for i, s := range used {
 		if s.number >= j.gap.segment && (i == len(used)-1 || used[i+1].first > covered) {
-			if err := j.checkSegment(&used[i]); err != nil {
+			if err := used[i].check(j.dir, j.id.Journal); err != nil {
 				return err
 			}
 		}
@@ -113,14 +119,14 @@ func (j *Journal) lostFile() error {
 	return nil
 }
 
-// checkSegment returns what has happened to a segment, or nil. The size of the file does not tell
-// all: a write makes a truncated file long again, with zeros in place of the batches.
-func (j *Journal) checkSegment(u *usedSegment) error {
+// check returns what has happened to a segment of a journal, or nil. The size of the file does not
+// tell all: a write makes a truncated file long again, with zeros in place of the batches.
+func (u *usedSegment) check(dir *opendir.Dir, journal uint64) error {
 	name := numbered("", segmentPrefix, u.number)
-	if err := j.dir.CheckFile(name); err != nil || !u.written {
+	if err := dir.CheckFile(name); err != nil || !u.written {
 		return err
 	}
-	f, err := openDirect(j.dir, name, os.O_RDONLY)
+	f, err := openDirect(dir, name, os.O_RDONLY)
 	if err != nil {
 		return nil //nolint:nilerr // the next check tries again
 	}
@@ -131,8 +137,8 @@ func (j *Journal) checkSegment(u *usedSegment) error {
 		if n == 0 && !errors.Is(err, io.EOF) {
 			return nil // writes report a disk that fails
 		}
-		if h, err := parseHeader(b[:n]); err != nil || h.Journal != j.id.Journal || h.Segment != u.number {
-			return fmt.Errorf("%s was truncated or overwritten", filepath.Join(j.dir.Path(), name))
+		if h, err := parseHeader(b[:n]); err != nil || h.Journal != journal || h.Segment != u.number {
+			return fmt.Errorf("%s was truncated or overwritten", filepath.Join(dir.Path(), name))
 		}
 	}
 	u.written, u.checked = false, u.newest
@@ -144,6 +150,11 @@ func (j *Journal) checkSegment(u *usedSegment) error {
 func (j *Journal) continueAfterGap() (err error) {
 	defer j.ring.catch(debug.SetPanicOnFault(true), &err)
 	w := j.writer
+	if w.member != nil {
+		if err := writeMarker(j.cfg.Dir, j.files); err != nil {
+			return err
+		}
+	}
 	s := w.segments
 	s.close()
 	j.manifest.renew()
@@ -154,7 +165,7 @@ func (j *Journal) continueAfterGap() (err error) {
 	// A damaged segment stays until there is a checkpoint: a start before that needs what is left.
 	for i := range len(s.used) - 1 {
 		u := &s.used[i]
-		u.failed = u.failed || j.checkSegment(u) != nil
+		u.failed = u.failed || u.check(j.dir, j.id.Journal) != nil
 	}
 	j.gap.position.Store(s.position)
 	return nil

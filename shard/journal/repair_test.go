@@ -14,7 +14,7 @@ import (
 	"github.com/anodekv/anode/paxos"
 )
 
-func succeed(t *testing.T, err error) {
+func succeed(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

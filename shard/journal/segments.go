@@ -40,6 +40,8 @@ type segments struct {
 	// size is how much of the file was ever written, and reserved how far it was extended.
 	offset, size, reserved int64
 	previous               uint32
+	// flags are added to those of the next write.
+	flags flags
 	// buffer and batches are reused for each write.
 	buffer  []byte
 	batches []batch
@@ -68,6 +70,7 @@ func (s *segments) seal(ring bool, batches []batch) (parts [][]byte, position ui
 	} else if len(batches) > 1 {
 		panic("journal: several batches in a write without a shared ring")
 	}
+	h.Flags |= s.flags
 	if s.offset == 0 {
 		h.Flags |= listed
 	}
@@ -195,6 +198,23 @@ func (s *segments) retire() {
 		} else {
 			s.spare = append(s.spare, s.used[0].number)
 		}
+		s.used = s.used[1:]
+	}
+}
+
+// removeSpare removes the files that wait for reuse.
+func (s *segments) removeSpare() {
+	s.retire()
+	for _, number := range s.spare {
+		_ = s.files.remove(numbered(s.dir, segmentPrefix, number)) // the next start finds it again
+	}
+	s.spare = nil
+}
+
+// removeUpTo removes the segments up to a number, whether or not they are needed.
+func (s *segments) removeUpTo(number uint64) {
+	for len(s.used) > 0 && s.used[0].number <= number {
+		_ = s.files.remove(numbered(s.dir, segmentPrefix, s.used[0].number)) // likewise
 		s.used = s.used[1:]
 	}
 }

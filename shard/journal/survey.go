@@ -56,7 +56,7 @@ func (s *surveyor) first(d *disk, number uint64) (header, error) {
 		return h, nil
 	}
 	h, err := d.first(number)
-	if err == nil {
+	if err == nil && h.Flags&fromNodeLog == 0 { // a backup replaces those
 		s.headers[number] = h
 	}
 	return h, err

@@ -12,7 +12,8 @@ import (
 const trimmedShare = 64
 
 // Trim removes the segments that wait for reuse, and ends the open one. The next write begins a new
-// file, so no earlier record stays on the disk when the next two checkpoints are complete.
+// file, so no earlier record stays on the disk when the next two checkpoints are complete. The
+// node log begins a new file, too.
 //
 // One goroutine at a time may call it, but not the replica's: it waits for the disk.
 func (j *Journal) Trim(ctx context.Context) {
@@ -22,6 +23,9 @@ func (j *Journal) Trim(ctx context.Context) {
 			return // the next start finds the rest again
 		}
 		_ = j.files.remove(numbered(j.cfg.Dir, segmentPrefix, number)) // likewise
+	}
+	if log := j.cfg.NodeLog; log != nil {
+		log.trim()
 	}
 }
 

@@ -25,6 +25,12 @@ type Stats struct {
 	LastError  error // of a write; stays when later ones succeed
 }
 
+func (s *Stats) countSync(took time.Duration) {
+	s.Syncs++
+	s.SyncTotal += took
+	s.SyncMax = max(s.SyncMax, took)
+}
+
 // writer copies the stream from the ring to the segments, in a goroutine of its own.
 type writer struct {
 	// busy protects the ring and the segments from a repair. The writer's goroutine holds it,
@@ -36,8 +42,11 @@ type writer struct {
 	beat     beat
 	brake    brake
 	wrote    func()
+	member   *member // nil without a node log
+	// limit is the amount of waiting records that are written without a delay.
+	limit uint64
 
-	// synced is the position up to which the stream is on disk.
+	// synced is the position up to which the segments have the stream.
 	synced atomic.Uint64
 	// asked is the position up to which the stream is written without a delay.
 	asked atomic.Uint64
@@ -86,6 +95,22 @@ func (w *writer) dateOldest() bool {
 	}
 	now := time.Now()
 	return w.oldest.CompareAndSwap(nil, &now)
+}
+
+// durable returns the position up to which a power loss leaves the stream.
+func (w *writer) durable() uint64 {
+	if w.member == nil {
+		return w.synced.Load()
+	}
+	return max(w.synced.Load(), w.member.logged.Load())
+}
+
+// ask has the stream written up to a position without a delay. Any goroutine may call it.
+func (w *writer) ask(position uint64) {
+	for asked := w.asked.Load(); asked < position; asked = w.asked.Load() {
+		w.asked.CompareAndSwap(asked, position)
+	}
+	w.rouse()
 }
 
 func (w *writer) rouse() {
@@ -147,19 +172,20 @@ func (w *writer) copyStream() (err error) {
 
 // write writes batches, frees their room in the ring, and counts them.
 func (w *writer) write(ring bool, batches ...batch) error {
+	w.segments.flags = 0
+	if w.member != nil && w.member.logged.Load() > w.segments.position {
+		w.segments.flags = inNodeLog
+	}
 	began := time.Now()
 	size, err := w.segments.write(ring, batches...)
 	took := time.Since(began)
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	if err != nil {
-		w.stats.Failures++
-		w.stats.LastError = err
+		w.countFailure(err)
 		return err
 	}
-	w.stats.Syncs++
-	w.stats.SyncTotal += took
-	w.stats.SyncMax = max(w.stats.SyncMax, took)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stats.countSync(took)
 	w.stats.Position = w.segments.position
 	w.stats.SinceCheckpoint += size
 	// begin moves before synced. A checkpoint counts once synced has passed it, and a restart
@@ -167,6 +193,13 @@ func (w *writer) write(ring bool, batches ...batch) error {
 	w.ring.begin.Store(w.segments.position)
 	w.synced.Store(w.segments.position)
 	return nil
+}
+
+func (w *writer) countFailure(err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stats.Failures++
+	w.stats.LastError = err
 }
 
 // await waits until there is something to write. It returns false when the writer has to end, or
@@ -192,12 +225,12 @@ func (w *writer) await() bool {
 			w.sleep(end+1, 0)
 			continue
 		}
-		half := synced + uint64(len(w.ring.data)/2)
+		limit := synced + w.limit
 		wait := time.Until(w.beat.due(*w.oldest.Load()))
-		if wait <= 0 || end >= half || w.asked.Load() > synced {
+		if wait <= 0 || end >= limit || w.asked.Load() > synced {
 			return true
 		}
-		w.sleep(half, wait)
+		w.sleep(limit, wait)
 	}
 	return false
 }

@@ -1,0 +1,139 @@
+package journal
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// Logged is what a node log has of each journal.
+type Logged struct {
+	streams map[streamID]*loggedStream
+}
+
+// loggedStream is what a node log has of one stream.
+type loggedStream struct {
+	pieces []piece
+	// reach is that of the last piece. unsure says that a part of the log behind that piece is
+	// missing or damaged, so more may have been durable.
+	reach  uint64
+	unsure bool
+}
+
+// ReadNodeLog reads the node log of a data directory. Its node may run. Without a log the result is
+// empty.
+func ReadNodeLog(dataDir string) (logged *Logged, err error) {
+	dir := filepath.Join(dataDir, nodeLogName)
+	err = retry(dir, func() error {
+		logged = &Logged{streams: map[streamID]*loggedStream{}}
+		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		if err := logged.read(dir); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return errMoved
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read the node log: %w", err)
+	}
+	return logged, nil
+}
+
+func (l *Logged) read(dir string) error {
+	d, err := readSegments(dir, Owner{})
+	if err != nil {
+		return err
+	}
+	if err := d.loadManifest(); err != nil {
+		return err
+	}
+	for _, s := range d.segments {
+		if err := l.readSegment(d, s); err != nil {
+			return err
+		}
+	}
+	if d.corrupt != nil || d.lostEnd() != nil {
+		l.addGap()
+	}
+	return nil
+}
+
+func (l *Logged) readSegment(d *disk, s segment) error {
+	f, err := os.Open(numbered(d.dir, segmentPrefix, s.Segment))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	d.scanner.reset(f)
+	l.scan(d, s, info.Size())
+	return nil
+}
+
+// scan adds the pieces of each valid batch of a segment, also behind a damage. A torn write is the
+// last one of its segment, so it leaves no gap.
+func (l *Logged) scan(d *disk, s segment, size int64) {
+	for offset := int64(0); offset < size; {
+		h, data, err := d.scanner.batch(offset)
+		if err != nil || h.segmentID != s.segmentID {
+			offset += block
+			continue
+		}
+		if h.Position >= s.end { // a write that has failed
+			break
+		}
+		if h.Position != d.end {
+			l.addGap()
+		}
+		l.addPieces(bytes.Clone(data))
+		offset, d.end = offset+sizeOnDisk(len(data)), h.Position+uint64(len(data))
+	}
+	if d.scanner.failed { // any number of writes may be there
+		l.addGap()
+	}
+}
+
+func (l *Logged) addPieces(data []byte) {
+	for len(data) > 0 {
+		p, rest, ok := cutPiece(data)
+		if !ok {
+			l.addGap()
+			return
+		}
+		s := l.streams[p.stream]
+		if s == nil {
+			s = &loggedStream{}
+			l.streams[p.stream] = s
+		}
+		s.pieces, s.reach, s.unsure = append(s.pieces, p), p.reach, false
+		data = rest
+	}
+}
+
+// addGap notes that pieces of any journal may be missing.
+func (l *Logged) addGap() {
+	for _, s := range l.streams {
+		s.unsure = true
+	}
+}
+
+// after returns the stream from a position on, as far as the pieces have it without a gap.
+func (s *loggedStream) after(position uint64) (data []byte) {
+	// The copies at the beginning of a lap begin before the pieces in front of them.
+	slices.SortStableFunc(s.pieces, func(a, b piece) int { return cmp.Compare(a.from, b.from) })
+	for _, p := range s.pieces {
+		if p.from <= position && position < p.end() {
+			data, position = append(data, p.data[position-p.from:]...), p.end()
+		}
+	}
+	return data
+}
