@@ -35,6 +35,8 @@ type follower struct {
 	// full: the disk has been full since the last drop. failing counts the goroutines that fail.
 	full    atomic.Bool
 	failing atomic.Int32
+	// silentSince is the last write of the node before its latest silence.
+	silentSince time.Time
 
 	// first is the first timestamp. The result is printed when the backup has reached it.
 	first    time.Time
@@ -59,7 +61,7 @@ func (r *backupRun) follow(ctx context.Context) error {
 		return fmt.Errorf("the backup ends, because the cluster was founded again; what is saved stays usable: %w\n"+
 			"Hint: back up the new cluster into another directory", err)
 	default:
-		f.say(r.UpdateLogs())
+		f.say(r.UpdateNewest())
 	}
 	return nil
 }
@@ -94,7 +96,12 @@ func (f *follower) repeat(ctx context.Context, pause time.Duration, step func(co
 }
 
 func (f *follower) saveLogs(context.Context) error {
-	err := f.UpdateLogs()
+	var err error
+	if written := f.Written(); time.Since(written) <= silence || written.Equal(f.silentSince) {
+		err = f.UpdateLogs()
+	} else if err = f.UpdateNewest(); err == nil { // the node may have been killed
+		f.silentSince = written
+	}
 	if isFull(err) {
 		f.full.Store(true)
 	}

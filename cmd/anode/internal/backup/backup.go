@@ -146,15 +146,33 @@ func (b *Backup) Update(ctx context.Context) error {
 		s.failed = nil // so it is tried at once
 	}
 	b.mu.Unlock()
-	err := b.UpdateLogs()
+	err := b.UpdateNewest()
 	b.aside.Wait()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return errors.Join(err, errors.Join(b.failedAside()...))
 }
 
-// UpdateLogs is [Backup.Update], but does not wait for checkpoints. Later calls return their
+// UpdateNewest is [Backup.Update], but does not wait for checkpoints. Later calls return their
 // errors.
+func (b *Backup) UpdateNewest() error {
+	logged, unread := journal.ReadNodeLog(b.node.DataDir)
+	failed := errors.Join(b.UpdateLogs(), unread)
+	if unread != nil {
+		return failed
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, s := range b.shards {
+		if err := s.AddTail(logged); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("back up %v: %w", s.id, err))
+		}
+	}
+	return failed
+}
+
+// UpdateLogs is [Backup.UpdateNewest] without the records that are only in the node log, which
+// takes long to read. A node that runs writes them to its journals within a second.
 func (b *Backup) UpdateLogs() error {
 	if _, err := readInfo(b.dir); errors.Is(err, ErrNoBackup) {
 		return fmt.Errorf("%s is gone, and nothing is backed up: put it back, or start the command again",
