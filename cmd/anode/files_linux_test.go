@@ -86,6 +86,7 @@ func TestSlowLostFilesAreReportedAndWrittenAgain(t *testing.T) {
 	}{
 		"directory":      {"sync", "", removeAll, "was removed"},
 		"promise":        {"sync", "promise-1", os.Remove, "promise-1 was removed"},
+		"node log":       {"sync", "nodelog", removeAll, "nodelog was removed"},
 		"segments":       {"async", "journal-*/log-*", os.Remove, "/log-0"},
 		"ring":           {"async", "journal-*/ring", onRing(os.Remove), "RemoveIPC=no"},
 		"truncated ring": {"async", "journal-*/ring", onRing(truncate), "was truncated"},

@@ -43,7 +43,7 @@ func (c *cluster) changeBalance(balance string) {
 // n1.
 func TestAJournalWithoutItsEndDoesNotCount(t *testing.T) {
 	t.Parallel()
-	cut := func(path string) error { return os.Truncate(path, 64<<10) }
+	cut := func(path string) error { return os.Truncate(path, 4<<10) }
 	for name, story := range map[string]struct {
 		end    func(*cluster, string)
 		damage func(path string) error

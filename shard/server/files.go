@@ -8,11 +8,13 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/anodekv/anode/internal/opendir"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/health"
+	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/replica"
 )
 
@@ -35,6 +37,7 @@ type fileWatch struct {
 	cfg      *Config
 	data     *dataDir // nil if the promises are stored elsewhere
 	hosted   *hostedSet
+	log      *atomic.Pointer[journal.NodeLog]
 	problems *health.Reported
 
 	socket commandSocket
@@ -101,6 +104,9 @@ func (w *fileWatch) repair() (f findings) {
 		if w.socket.missing() && w.data.away() == nil {
 			w.socket.keep(w.cfg.Log, w.problems)
 		}
+	}
+	if log := w.log.Load(); log != nil {
+		f.add(log.RepairFiles(w.data.away() == nil))
 	}
 	for _, s := range w.hosted.all() {
 		s.files.use(func() { w.repairReplica(s, &f) })

@@ -31,6 +31,9 @@ import (
 func (n *Node) loadReplicas(run context.Context) error {
 	n.hostFirst()
 	n.memory.Loading.Store(true)
+	if err := n.journals.openLog(); err != nil {
+		return err
+	}
 	replicas := slices.Clone(n.hosted.all())
 	var saved int64
 	for _, s := range replicas {

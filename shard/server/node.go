@@ -80,7 +80,7 @@ func newNode(cfg Config, data *dataDir) *Node {
 	n.offloads = offloads{cfg: &n.cfg, problems: &n.problems, wg: &n.wg}
 	n.journals = journals{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, secrets: n.secrets, beat: n.startedAt,
 		loads: process.NewLoads(n.memory, cfg.OwnProcess), due: make(chan struct{}, 1), turns: checkpointTurns()}
-	n.files = fileWatch{cfg: &n.cfg, data: data, hosted: &n.hosted, problems: &n.problems, asked: make(chan chan bool)}
+	n.files = fileWatch{cfg: &n.cfg, data: data, hosted: &n.hosted, log: &n.journals.log, problems: &n.problems, asked: make(chan chan bool)}
 	n.status = reporter{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, audit: n.audit, started: make(chan struct{}), outdated: make(chan struct{}, 1)}
 	n.status.provisional.Store(cfg.Provisional)
 	n.status.summary.Store(&summary{at: time.Now(), Node: status.Node{Name: cfg.Name, Starting: true}})
@@ -369,6 +369,7 @@ func (n *Node) Kill() {
 func (n *Node) ended() {
 	n.wg.Wait()
 	n.stopped.Do(func() {
+		n.journals.closeLog()
 		n.data.close()
 		if at := n.stopAt.Load(); at != nil {
 			n.cfg.Log.Info("the node has stopped", "took", time.Since(*at).Round(time.Millisecond))
