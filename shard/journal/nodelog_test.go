@@ -441,7 +441,6 @@ func backUpDamaged(t testing.TB) string {
 	succeed(t, s.writeSegments())
 	s.writer.segments.close()
 	n.put(10, 0)
-	s.extend(1, directBytes)
 	s.extend(5, 10)
 	succeed(t, s.writeSegments())
 	b := NewBackup(s.cfg.Dir, t.TempDir(), s.cfg.Owner.Bootstrap)
