@@ -42,6 +42,7 @@ func TestFlagsThatCannotWorkAreRefusedAtOnce(t *testing.T) {
 		"needs --durability sync": {"torture", "--only", "power cut", "--durability", "async"},
 		"would lose all data":     {"torture", "--only", "kill all", "--durability", "memory"},
 		"of replicas 3, 5 or":     {"offload", "--replicas", "3,4"},
+		"choose memory, async":    {"offload", "--durability", "safe"},
 	} {
 		root := &cobra.Command{SilenceUsage: true, SilenceErrors: true}
 		root.AddCommand(labCommands()...)

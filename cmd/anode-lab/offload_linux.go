@@ -39,6 +39,8 @@ type offloadRun struct {
 	batch    string
 	ablate   bool
 	output   string
+	// durability is empty for the one that suits the measurement.
+	durability string
 }
 
 func offloadCommand() *cobra.Command {
@@ -94,6 +96,7 @@ check steal_percent. The command needs root.
 	f.StringVar(&o.cfg.Name, "name", "offload", "name of the clusters")
 	f.BoolVar(&o.cfg.Loopback, "loopback", false, "run all nodes on one loopback; the default is then 3 replicas and 32 clients")
 	f.Var(&o.cfg.Network, "network", "network between the hosts")
+	f.StringVar(&o.durability, "durability", "", "durability of the nodes: sync, async or memory; empty is memory, or async with --leader and --read")
 	f.BoolVar(&o.ablate, "ablate", false, "also measure each offload alone; the default is then 5 replicas and 32 clients")
 	f.BoolVar(&o.spec.Leader, "leader", false, "give the leader a core of its own, and measure that core")
 	f.BoolVar(&o.spec.Read, "read", false, "switch only the offload read on and off")
@@ -122,6 +125,12 @@ func (o *offloadRun) check(cmd *cobra.Command) error {
 	}
 	if o.spec.Leader || o.spec.Read {
 		o.cfg.Durability, o.cfg.Encryption = server.Async, wire.EncryptionRequired
+	}
+	if o.durability != "" {
+		var err error
+		if o.cfg.Durability, err = server.ParseDurability(o.durability); err != nil {
+			return err
+		}
 	}
 	if o.spec.Leader {
 		prepareIsolation(&o.cfg)
