@@ -1,14 +1,14 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-
-	"golang.org/x/sync/errgroup"
+	"sync"
 
 	"github.com/anodekv/anode/internal/opendir"
 )
@@ -35,14 +35,19 @@ func drainAll(dataDir string, together, segmentBytes int, newFiles func() files)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	var all errgroup.Group
-	all.SetLimit(together)
-	for _, e := range entries {
+	var all sync.WaitGroup
+	errs, turns := make([]error, len(entries)), make(chan struct{}, together)
+	for i, e := range entries {
 		if dir := filepath.Join(dataDir, e.Name()); len(logged.streams) > 0 && ofNode(dir) {
-			all.Go(func() error { return logged.drain(dir, segmentBytes, newFiles()) })
+			turns <- struct{}{}
+			all.Go(func() {
+				errs[i] = logged.drain(dir, segmentBytes, newFiles())
+				<-turns
+			})
 		}
 	}
-	if err := all.Wait(); err != nil {
+	all.Wait()
+	if err := cmp.Or(errs...); err != nil {
 		return err
 	}
 	return os.RemoveAll(filepath.Join(dataDir, nodeLogName))
