@@ -105,12 +105,13 @@ func (l *NodeLog) join(dir string, m *member) error {
 	return nil
 }
 
-// Forget drops the records of a journal that was discarded. If it could not be closed, the log
-// would keep them for its next start.
+// Forget removes the records of a discarded journal from the disk. If the journal could not be
+// closed, the log would even keep them for its next start. Forget waits for the disk.
 func (l *NodeLog) Forget(dir string) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	delete(l.members, dir)
+	l.mu.Unlock()
+	l.trim()
 }
 
 // member returns the journal in a directory, or nil.

@@ -397,19 +397,33 @@ func cutTail(t testing.TB) string {
 	return n.restart()
 }
 
+// The log keeps no data that a shard has deleted, and none of a shard that has left the node.
 func trimLog(t testing.TB) string {
 	const secret = "a value that is deleted"
-	n := newSimNode(t, 0, 2)
-	n.shards[0].record(nil, []paxos.Entry{{Op: 1, Body: []byte(secret)}})
-	n.put(10, 1)
-	succeed(t, n.shards[0].writeSegments())
-	n.shards[0].Trim(t.Context())
-	for _, path := range n.logFiles() {
-		if content, _ := os.ReadFile(path); bytes.Contains(content, []byte(secret)) {
-			return path + " has old records"
+	for _, leaves := range []bool{false, true} {
+		n := newSimNode(t, 0, 2)
+		s := n.shards[1]
+		s.record(nil, []paxos.Entry{{Op: 1, Body: []byte(secret)}})
+		n.put(10, 0)
+		if leaves {
+			s.kill()
+			succeed(t, Discard(s.cfg.Dir))
+			n.log.Forget(s.cfg.Dir)
+			n.shards = n.shards[:1]
+		} else {
+			succeed(t, s.writeSegments())
+			s.Trim(t.Context())
+		}
+		for _, path := range n.logFiles() {
+			if content, _ := os.ReadFile(path); bytes.Contains(content, []byte(secret)) {
+				return path + " has old records"
+			}
+		}
+		if wrong := n.restart(); wrong != "" {
+			return wrong
 		}
 	}
-	return n.restart()
+	return ""
 }
 
 // backUpNewest updates a backup of a shard, with the records in the node log.
