@@ -59,7 +59,7 @@ func newEngine(core *paxos.Core, state *participant.State, cfg leader.Config) *E
 	})
 	core.SetIdentify(identify)
 	if core.State().AwaitsSync {
-		cfg.NetworkTrip = core.Fitness().Trip
+		cfg.NetworkTrip, cfg.DeferCommits = core.Fitness().Trip, true
 	}
 	e := &Engine{core: core, state: state, leader: leader.New(&state.Reader, cfg), decoder: state.NewDecoder(), archived: core.State().Archived}
 	e.memory.engine = e

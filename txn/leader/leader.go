@@ -52,6 +52,8 @@ type Config struct {
 	// NetworkTrip, if set, returns the round trip to a majority without the time of disks, or 0. It
 	// is all that an early reply saves if that waits for the disks, too.
 	NetworkTrip func() wire.Duration
+	// DeferCommits lets a Commit wait for the next command. It pays if entries wait for the disks.
+	DeferCommits bool
 	// Users, if set, has the user records of the node, see users.go.
 	Users perm.Shared
 	// Audit, if set, gets the denials and the changes of users.
@@ -120,6 +122,7 @@ type Leader struct {
 	gate      gatekeeper
 	mover     mover.Mover
 	heldBack  []*request // by a move
+	deferred  deferredCommits
 
 	validity validity
 	answers  answerLimit
@@ -173,7 +176,7 @@ func (l *Leader) reset() {
 	if l.role == leading {
 		l.shard.DoubtLog()
 	}
-	l.heldBack = nil
+	l.heldBack, l.deferred = nil, deferredCommits{l: l}
 	l.mover.Reset(&l.shard, l.recovery, mover.Config{
 		Metadata: l.cfg.Metadata, Publish: l.cfg.Publish, Rand: l.cfg.Rand, MoveBytes: l.cfg.MoveBytes, BatchBytes: l.cfg.BatchBytes,
 		Retention: l.cfg.Retention, SessionTimeout: l.cfg.SessionTimeout,

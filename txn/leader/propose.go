@@ -34,7 +34,9 @@ func (r *request) describe(crowded bool) {
 // proposeOrWait proposes a command, or lets it wait for other transactions.
 func (l *Leader) proposeOrWait(r *request) {
 	if r.order.Work == nil {
-		l.propose(r)
+		if !l.deferred.add(r) {
+			l.propose(r)
+		}
 		return
 	}
 	verdict, key := l.order.Sequence(l.now, &r.order)

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
@@ -58,6 +59,7 @@ func (l *Leader) waitRead(r *read, w *waiter, e concurrency.Event) {
 
 // wake lets the requests go on whose waits have ended.
 func (l *Leader) wake() {
+	l.deferred.release()
 	for more := true; more; {
 		for w := l.order.Next(l.now); w != nil; w = l.order.Next(l.now) {
 			switch r := w.Request.(type) {
@@ -142,6 +144,7 @@ func (l *Leader) NextDeadline() (wire.Time, bool) {
 	}
 	advanceAt, advances := l.nextAdvance()
 	consider(max(advanceAt, l.now), advances)
+	consider(l.deferred.deadline())
 	consider(l.sweepDeadline())
 	consider(l.watches.Deadline(l.now))
 	consider(l.mover.Deadline(l.now))
@@ -157,7 +160,7 @@ func (l *Leader) refuseWaiting(why *txn.Refusal) {
 	for _, w := range l.watches.All() {
 		l.refuseWatch(w, why)
 	}
-	for _, r := range l.heldBack {
+	for _, r := range slices.Concat(l.heldBack, l.deferred.requests) {
 		l.refuseAll(r, why)
 	}
 	for _, w := range l.order.All() {

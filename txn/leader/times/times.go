@@ -65,6 +65,9 @@ const (
 	SampleLost = wire.Second
 	// BusyFor is how long the replies of a leader that was fully loaded ask for no proposals.
 	BusyFor = 100 * wire.Millisecond
+	// MaxCommitDeferral bounds how long a Commit waits for the next command, and so keeps keys
+	// locked. A client within a data centre can read and commit again in that time.
+	MaxCommitDeferral = wire.Millisecond
 	// SlowDisks is the age of an answer that waits for the disks from which on requests are
 	// retransmitted because of it.
 	SlowDisks = 10 * wire.Millisecond
