@@ -51,4 +51,13 @@ func swapWord(at *uint64, old, next stateWord) bool {
 func loadWordAfter(at *uint64) stateWord { return stateWord(atomic.AddUint64(at, 0)) }
 
 // fenceWord sets the fence flag and returns the previous state.
-func fenceWord(at *uint64) stateWord { return stateWord(atomic.OrUint64(at, uint64(fencedFlag))) }
+func fenceWord(at *uint64) stateWord {
+	previous := atomic.OrUint64(at, uint64(fencedFlag))
+	orderWrites(at)
+	return stateWord(previous)
+}
+
+// orderWrites keeps later plain writes from passing the last atomic write of a word. On ARMv8.0
+// they can pass even a read-modify-write, which ends with a store-release. A load-acquire waits for
+// that store, and all that follows waits for the load.
+func orderWrites(written *uint64) { atomic.LoadUint64(written) }

@@ -103,6 +103,9 @@ func (s *Slot) ExtendReads(t readcache.Times) {
 	atomic.StoreUint64(&r.ProofStep, uint64(t.ProofStep))
 }
 
-// EndReads ends the generation of the reads. A swap, unlike a store, keeps later writes from
-// passing it.
-func (s *Slot) EndReads() { atomic.SwapUint64(&s.reader().Generation, 0) }
+// EndReads ends the generation of the reads.
+func (s *Slot) EndReads() {
+	generation := &s.reader().Generation
+	atomic.SwapUint64(generation, 0)
+	orderWrites(generation)
+}

@@ -112,7 +112,10 @@ func (t *Table) Add(name Name, sealed []byte) {
 	}
 	defer t.adding.Unlock()
 	lines := uint64(headWords*8+len(sealed)+LineBytes-1) / LineBytes
-	at := Position(atomic.AddUint64(&t.header.End, lines) - lines)
+	atomic.AddUint64(&t.header.End, lines)
+	// The load keeps the plain writes below from passing the new end. On ARMv8.0 the addition does
+	// not: it is a load-acquire and a store-release.
+	at := Position(atomic.LoadUint64(&t.header.End) - lines)
 	first := t.line(at)
 	first[wordTag], first[wordGeneration] = uint64(name.Tag), uint64(name.Generation)
 	first[wordCredential], first[wordLength] = name.Credential, uint64(len(sealed)/8)
