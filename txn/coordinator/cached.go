@@ -62,10 +62,16 @@ func (r *cachedRead) wrap(read []byte) []byte {
 // answer comes again if it has waited for followers.
 func (g *kernelReads) offered(req *request, from Target, r *txn.ReadReply) {
 	terms, _ := req.shard.confirming.terms.Parse(r.Terms)
-	// The kernel passes a sample on. Otherwise it should have answered, if it had the answer.
-	lost := req.cached.source != nil && (req.Outstanding() > 1 || !readcache.Sampled(req.nonce))
+	fate := fastpath.Expected
+	switch {
+	case req.cached.source == nil:
+	case req.Outstanding() > 1:
+		fate = fastpath.Lost
+	case !readcache.Sampled(req.nonce):
+		fate = fastpath.Passed
+	}
 	req.cached.wanted = false
-	req.cached.had = g.Offered(from.Replica, &terms.Members, r.Cache, lost)
+	req.cached.had = g.Offered(from.Replica, &terms.Members, r.Cache, fate)
 }
 
 // onCachedReply handles the answer of a kernel. It counts like an answer of the process that names

@@ -118,6 +118,18 @@ func (s *kernelShard) confirm(follower wire.ReplicaID, question []byte, view wir
 	s.c.Step(s.now, Target{Replica: follower}, wire.KindConfirmed, a.Append(nil))
 }
 
+// passOn lets the process answer n reads whose answers the kernel has, beside the samples.
+func (s *kernelShard) passOn(n int) {
+	for ; n > 0; s.answer(true) {
+		r := s.get()
+		insist(r.kind == wire.KindCachedRead, "a read has no head")
+		if !readcache.Sampled(r.head.Nonce) {
+			n--
+		}
+		s.confirm(1, r.question, 0)
+	}
+}
+
 // overdue lets time pass until the client sends a read again.
 func (s *kernelShard) overdue() sentRead {
 	s.now, _ = s.c.NextDeadline()
@@ -152,13 +164,18 @@ var cachedRules = map[string]func(*kernelShard){
 		}
 	},
 	"unanswered-no-pause": func(s *kernelShard) {
-		for sampled := true; sampled; s.answer(true) {
+		s.passOn(9)
+		insist(s.get().request.Cache == 0, "the kernel passes on all reads whose answers it has, and the client goes on")
+	},
+	"passed-counts-as-lost": func(s *kernelShard) {
+		for range 5 {
+			s.passOn(8)
 			r := s.get()
-			insist(r.kind == wire.KindCachedRead, "the read after a sample has no head")
-			sampled = readcache.Sampled(r.head.Nonce)
+			insist(r.kind == wire.KindCachedRead, "the kernel has passed on some reads between hits, and the client pauses")
 			s.confirm(1, r.question, 0)
+			s.hit(r.head.Nonce, r.head.Tag)
+			s.c.Ready()
 		}
-		insist(s.get().request.Cache == 0, "the kernel has passed on a read whose answer it had, and the client goes on")
 	},
 	"head-always-asks": func(s *kernelShard) {
 		s.terms.Saves, s.leased = 0, true

@@ -10,6 +10,10 @@ const (
 	maxCachePause = 4096
 	// Each hit shortens the next pause by one of so many parts.
 	pauseParts = 16
+	// maxPassed is how many reads the kernel may pass on without a hit between them. It does that
+	// by intention, for instance if an answer is too large, or was added a moment later. If it
+	// always does, the client's packets probably bypass it.
+	maxPassed = 8
 )
 
 // Source is a kernel that has been offered to a client. It never changes.
@@ -21,6 +25,18 @@ type Source struct {
 	Members Members
 }
 
+// Fate is what has become of a read at the kernel, if the leader's process has answered it.
+type Fate uint8
+
+const (
+	// Expected means that the read had no head, or was a sample.
+	Expected Fate = iota
+	// Passed means that the copy with the head has reached the process.
+	Passed
+	// Lost means that only a later copy was answered.
+	Lost
+)
+
 // Client decides whether a client's reads of one shard go to the leader's kernel.
 type Client struct {
 	source *Source // or nil
@@ -28,6 +44,9 @@ type Client struct {
 	// pause is for how many reads the last lost answer has ended the use of the kernel, and left
 	// how many of them remain.
 	pause, left int
+	// passed counts the reads since the last hit that the kernel has passed on, although it had
+	// their answers.
+	passed int
 }
 
 // Wants is called for each read that a kernel could answer. It returns false during a pause.
@@ -49,9 +68,8 @@ func (c *Client) Source(to wire.ReplicaID, asks, linearizable bool) *Source {
 }
 
 // Offered takes the answer of a leader's process to a read that has asked for an offer. It reports
-// whether the kernel had the answer, too. lost means that the read had a head, and that a hit
-// should have answered it.
-func (c *Client) Offered(by wire.ReplicaID, members *Members, offer []byte, lost bool) (had bool) {
+// whether the kernel would have answered, if it had been asked.
+func (c *Client) Offered(by wire.ReplicaID, members *Members, offer []byte, fate Fate) (had bool) {
 	o, ok := ParseOffer(offer)
 	if !ok || members.Size == 0 {
 		c.source = nil
@@ -66,12 +84,18 @@ func (c *Client) Offered(by wire.ReplicaID, members *Members, offer []byte, lost
 		c.source = &Source{Keys: keys, Leader: by, Members: *members}
 	}
 	c.leased = o.Leased
-	if lost && o.Had {
+	if !o.Had || fate == Expected {
+		return o.Had
+	}
+	if c.passed++; fate == Lost || c.passed > maxPassed {
 		c.pause = min(4*c.pause+3, maxCachePause)
 		c.left = c.pause
 	}
-	return o.Had && !lost
+	return false
 }
 
 // Hit records that an answer of the kernel has arrived.
-func (c *Client) Hit() { c.pause -= (c.pause + pauseParts - 1) / pauseParts }
+func (c *Client) Hit() {
+	c.pause -= (c.pause + pauseParts - 1) / pauseParts
+	c.passed = 0
+}
