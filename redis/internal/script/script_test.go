@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"runtime"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/anodekv/anode/redis/internal/resp"
+	lua "github.com/yuin/gopher-lua"
 )
 
 var errCluster = errors.New("the cluster is gone")
@@ -53,6 +55,34 @@ func expectStop(t *testing.T, source, want string) {
 	t.Helper()
 	if got, err := evaluate(t.Context(), source, testCall()); !errors.Is(err, ErrLimit) || !strings.Contains(err.Error(), want) {
 		t.Errorf("%s: %.100q, %v; want %q", source, got, err, want)
+	}
+}
+
+func TestEmptiedArrayShrinks(t *testing.T) {
+	for _, order := range [][]int{{4, 3, 2, 1}, {1, 2, 3, 4}, {3, 1, 4, 2}} {
+		table := new(lua.LTable)
+		for i := 1; i <= 4; i++ {
+			rawSet(table, lua.LNumber(i), lua.LTrue)
+		}
+		for _, i := range order {
+			rawSet(table, lua.LNumber(i), lua.LNil)
+		}
+		if n := reflect.ValueOf(table).Elem().FieldByName("array").Len(); n != 0 {
+			t.Errorf("after the removal of %v, # walks over %d nils", order, n)
+		}
+	}
+}
+
+func TestPairsVisitsAllKeysWhileItRemovesThem(t *testing.T) {
+	for removal, left := range map[string]string{
+		"t[k] = nil":                               "0",
+		"if k ~= 1 then t[k] = nil end":            "1",
+		"if k == 3 then table.remove(t) end":       "2",
+		"if k == 3 then t[2], t[3] = nil, nil end": "1",
+	} {
+		expectReply(t, `local t, n = {1, 2, 3, a = 1, b = 2, [9] = 9}, 0
+			for k in pairs(t) do n = n + 1; `+removal+` end
+			return n .. " visited, # is " .. #t`, "6 visited, # is "+left)
 	}
 }
 

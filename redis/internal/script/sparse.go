@@ -48,8 +48,13 @@ func rawGet(t *lua.LTable, key lua.LValue) lua.LValue {
 
 func rawSet(t *lua.LTable, key, value lua.LValue) {
 	switch i := arrayIndex(key); {
-	case i == 0 || t.RawGetInt(i) != lua.LNil:
+	case i == 0:
 		t.RawSet(key, value)
+	case t.RawGetInt(i) != lua.LNil:
+		t.RawSetInt(i, value)
+		if value == lua.LNil {
+			trim(t, i)
+		}
 	case value == lua.LNil:
 		if sparseValue(t, i) != lua.LNil {
 			t.RawSetH(sparseKey{lua.LNumber(i)}, removed)
@@ -66,6 +71,14 @@ func rawSet(t *lua.LTable, key, value lua.LValue) {
 	}
 }
 
+// trim shortens the array if an index that was set to nil was its last one. Otherwise each # would
+// walk over all the nils at its end.
+func trim(t *lua.LTable, i int) {
+	for n := t.Len(); i > n; i-- {
+		t.Remove(i)
+	}
+}
+
 // checkedSet is rawSet that refuses the keys nil and NaN.
 func checkedSet(l *lua.LState, t *lua.LTable, key, value lua.LValue) {
 	if arrayIndex(key) == 0 {
@@ -78,6 +91,12 @@ func checkedSet(l *lua.LState, t *lua.LTable, key, value lua.LValue) {
 func rawNext(t *lua.LTable, key lua.LValue) (next, value lua.LValue) {
 	if n := lua.LNumber(arrayIndex(key)); n > 0 && isSparse(t) && t.RawGetH(sparseKey{n}) != lua.LNil {
 		key = sparseKey{n}
+	} else if n > 0 && t.RawGet(key) == lua.LNil && int(n) > t.Len() {
+		// The array may have shrunk. gopher-lua finds the first key of the hash only from its end.
+		key = lua.LNil
+		if last := t.Len(); last > 0 {
+			key = lua.LNumber(last)
+		}
 	}
 	for next, value = t.Next(key); value == removed; {
 		next, value = t.Next(next)
