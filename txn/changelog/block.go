@@ -107,6 +107,7 @@ type block struct {
 	// so it never decreases from one block to the next.
 	low, high txn.Timestamp
 	bytes     int64
+	offset    int64   // the bytes of all changes that were ever added before it
 	sum       uint64  // see [Head]
 	first     wire.Op // no earlier op has written a value that the block shares with the store
 	age       uint64  // the number of snapshots that were taken before the block began

@@ -200,6 +200,9 @@ func (c *Coordinator) cancelRead(rd *read) {
 	if g := c.shards[cause.Group]; cause.Reason == txn.ReasonQueued && g.lateness.unanswered > 0 {
 		cause = g.lateness.cause // the turns before it wait for the outage, too
 	}
+	if rd.waitsForChanges() {
+		cause = Cause{}
+	}
 	c.endRead(rd, Completion{Result: ResultCancelled, Shard: cause.Group, Cause: cause})
 }
 

@@ -31,10 +31,24 @@ func asRead(w *watches.Watch) read {
 	return read{readID: readID{wire.KindWatch, w.From, w.Nonce}, watch: w, since: w.Since, ownership: w.Ownership}
 }
 
-// admitWatch answers a request that its user may make, or keeps it.
+// admitWatch answers a request that its user may make, or keeps it. If it waits for a lock, a copy
+// learns that, as the copy of a read does. If it needs a time beyond a lock that an outage keeps,
+// it learns that at once.
 func (l *Leader) admitWatch(w *watches.Watch) {
-	if l.watches.Admit(w) && !l.answerWatch(w) && !l.watches.Keep(l.now, w, l.memory.bytes) {
+	switch {
+	case l.watches.Waits(w):
+		if key := l.watches.Resolve(w).Locked; key != nil {
+			l.refuseWatch(w, l.recovery.ExplainLock(l.now, key))
+		}
+	case !l.watches.Admit(w), l.answerWatch(w):
+	case !l.watches.Keep(l.now, w, l.memory.bytes):
 		l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many watches wait"})
+	case w.Need != 0:
+		if key := l.watches.Resolve(w).Locked; key != nil {
+			if _, stranded := l.recovery.Stranded(l.now, key); stranded {
+				l.refuseWatch(w, l.recovery.ExplainLock(l.now, key))
+			}
+		}
 	}
 }
 
@@ -57,7 +71,23 @@ func (l *Leader) answerWatch(w *watches.Watch) bool {
 		l.refuseWatch(w, bad)
 		return true
 	}
+	if send {
+		l.noteLock(w, &reply)
+	}
 	return send && l.sendChanges(w, reply)
+}
+
+// noteLock lets a reply say which shard keeps a selected key locked. A watch that a lock has held
+// back for a whole request counts as waiting for it, so that its transaction is withdrawn soon.
+func (l *Leader) noteLock(w *watches.Watch, reply *txn.WatchReply) {
+	resolved := l.watches.Resolve(w)
+	if resolved.Locked == nil {
+		return
+	}
+	reply.Awaits, reply.Stranded = l.recovery.Stranded(l.now, resolved.Locked)
+	if w.Late(l.now) && (resolved.Time < w.Need || resolved.Time <= w.After.Time) {
+		l.reportAwaited(resolved.Locked)
+	}
 }
 
 // sendChanges sends a reply, or returns false if there is no room for it.

@@ -1,9 +1,12 @@
 package participant
 
 import (
+	"bytes"
+
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/changelog"
 	"github.com/anodekv/anode/txn/mvcc"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // write applies the writes of a commit to the store, and adds them to the history. vote is the time
@@ -57,17 +60,54 @@ func (s *State) follow(seen txn.Timestamp) txn.Timestamp {
 	return s.clock
 }
 
-// Resolved returns the resolved timestamp: the time up to which all changes of the shard are
+// Resolution is the resolved timestamp of some keys: the time up to which all of their changes are
 // applied. Later commands get times after the clock, and a prepared transaction cannot commit
-// before its vote. It looks at all prepared transactions.
-func (r *Reader) Resolved() txn.Timestamp {
-	resolved := r.clock
+// before its vote.
+type Resolution struct {
+	Time txn.Timestamp
+	// Locked is a key whose writer keeps Time before the clock, or nil. It is valid until the next
+	// op.
+	Locked []byte
+}
+
+// keepBefore takes a prepared write into account. The order of the calls does not matter.
+func (x *Resolution) keepBefore(vote txn.Timestamp, key []byte) {
+	if vote-1 < x.Time || vote-1 == x.Time && bytes.Compare(key, x.Locked) < 0 {
+		x.Time, x.Locked = vote-1, key
+	}
+}
+
+// Resolve returns the resolution of all keys. It looks at all prepared transactions.
+func (r *Reader) Resolve() Resolution {
+	x := Resolution{Time: r.clock}
 	for id, work := range r.locks.All() {
 		if len(work.Writes) > 0 {
-			resolved = min(resolved, r.find(id).time-1)
+			x.keepBefore(r.find(id).time, work.Writes[0].Key)
 		}
 	}
-	return resolved
+	return x
+}
+
+// ResolveIn returns the resolution of selected keys. It looks only at their locks.
+func (r *Reader) ResolveIn(s *txn.Selection) Resolution {
+	x := Resolution{Time: r.clock}
+	if s.Exact {
+		if id, locked := r.locks.Writer(s.Prefix); locked && s.Covers(s.Prefix) {
+			x.keepBefore(r.find(id).time, s.Prefix)
+		}
+		return x
+	}
+	start := s.Prefix
+	if firstOpen := []byte{topology.ReservedByte + 1}; !s.Reserved && bytes.Compare(start, firstOpen) < 0 {
+		start = firstOpen
+	}
+	for key, id := range r.locks.Writes(start, nil, false) {
+		if !s.Covers(key) {
+			break
+		}
+		x.keepBefore(r.find(id).time, key)
+	}
+	return x
 }
 
 // SetHistoryBytes replaces [Config.HistoryBytes] by a positive number.

@@ -25,7 +25,7 @@ func (o *one) overwrite(n int) {
 // wantOverwrites checks the oldest values in the history.
 func wantOverwrites(t *testing.T, s *State) {
 	t.Helper()
-	reply, _ := s.history.Read(&txn.WatchRequest{After: txn.EndOf(s.history.Forgotten())}, txn.Stamp{}, s.Resolved())
+	reply, _ := s.history.Read(&txn.WatchRequest{After: txn.EndOf(s.history.Forgotten())}, txn.Stamp{}, s.Resolve().Time)
 	if len(reply.Changes) < 10 {
 		t.Fatalf("%d changes", len(reply.Changes))
 	}
