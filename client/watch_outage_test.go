@@ -126,7 +126,7 @@ var watchOutageScenarios = []struct {
 		}
 		return blamesDeadShard("a read", second(p.db.Get(p.in(time.Second), key)))
 	}},
-	{"a stalled watch names the dead shard", "watch-hides-stranded watch-copy-unanswered idle-watch-hides-silence", func(p *payments) error {
+	{"a stalled watch names the dead shard", "watch-hides-stranded outage-unexplained idle-watch-hides-silence", func(p *payments) error {
 		key, before := p.at(1, 0), stampNow(p.t.(*testing.T), p.db)
 		earlier := map[string]client.WatchOptions{
 			"an idle watch of the locked key": {Key: key, After: before},
@@ -144,7 +144,7 @@ var watchOutageScenarios = []struct {
 		}
 		time.Sleep(100 * time.Millisecond)
 		p.strandReported()
-		for d := 300 * time.Millisecond; d < time.Second; d += 17 * time.Millisecond {
+		for d := 100 * time.Millisecond; d < time.Second; d += 17 * time.Millisecond {
 			calls += 2
 			expect("a new watch", d, func(ctx context.Context) error { return lastError(p.db.Watch(ctx, client.WatchOptions{Key: key})) })
 			expect("Follow", d, func(ctx context.Context) error { return lastError(p.db.Follow(ctx, client.WatchOptions{Key: key})) })

@@ -121,14 +121,12 @@ type WatchReply struct {
 	// More means that the client should ask again at once. Usually the reply ends before the
 	// resolved timestamp.
 	More bool
-	// Stranded means that a transaction has locked a selected key, and waits for the shard Awaits,
-	// which does not answer.
-	Stranded bool
-	Awaits   wire.ShardID
+	// Stall, unless its Reason is 0, is what a read is told about the lock that stalls the watch.
+	Stall Refusal
 }
 
 // Message bodies.
 var (
 	WatchRequestBody = wire.DefineWithTail[WatchRequest](wire.KindWatch, 2)
-	WatchReplyBody   = wire.DefineWithTail[WatchReply](wire.KindWatchReply, 2)
+	WatchReplyBody   = wire.Define[WatchReply](wire.KindWatchReply)
 )

@@ -189,7 +189,7 @@ func (w *watcher) compare(c *txn.Change, of watch.Shard) {
 	at := c.Stamp.Time
 	for _, s := range running(w.s.c.shards[of.ID]) {
 		state := s.engine.Participant()
-		if state.Dropped() || state.Generation() != of.Generation || state.Store().Horizon() >= at || state.Resolved() < at || !ownedAt(state, c.Key, at) {
+		if state.Dropped() || state.Generation() != of.Generation || state.Store().Horizon() >= at || state.Resolve().Time < at || !ownedAt(state, c.Key, at) {
 			continue
 		}
 		v, _ := state.Store().AtTime(c.Key, at)

@@ -7,8 +7,8 @@ import (
 	"github.com/anodekv/anode/txn/participant"
 )
 
-// watchReplyBytes is more than a reply without changes takes.
-const watchReplyBytes = 64
+// watchReplyBytes is more than a reply without changes and details takes.
+const watchReplyBytes = 96
 
 func (l *Leader) watch(now wire.Time, from wire.Caller, body []byte) {
 	w := &watches.Watch{From: from, Since: now}
@@ -44,10 +44,8 @@ func (l *Leader) admitWatch(w *watches.Watch) {
 	case !l.watches.Keep(l.now, w, l.memory.bytes):
 		l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many watches wait"})
 	case w.Need != 0:
-		if key := l.watches.Resolve(w).Locked; key != nil {
-			if _, stranded := l.recovery.Stranded(l.now, key); stranded {
-				l.refuseWatch(w, l.recovery.ExplainLock(l.now, key))
-			}
+		if r, key := asRead(w), l.watches.Resolve(w).Locked; key != nil {
+			l.explainOutage(&r, key)
 		}
 	}
 }
@@ -72,27 +70,29 @@ func (l *Leader) answerWatch(w *watches.Watch) bool {
 		return true
 	}
 	if send {
-		l.noteLock(w, &reply)
+		l.noteStall(w, &reply)
 	}
 	return send && l.sendChanges(w, reply)
 }
 
-// noteLock lets a reply say which shard keeps a selected key locked. A watch that a lock has held
-// back for a whole request counts as waiting for it, so that its transaction is withdrawn soon.
-func (l *Leader) noteLock(w *watches.Watch, reply *txn.WatchReply) {
+// noteStall lets a reply say which lock stalls its watch: one that an outage keeps, or one that has
+// held back the whole request. The watch then counts as waiting for that transaction, so that its
+// client withdraws it if it can.
+func (l *Leader) noteStall(w *watches.Watch, reply *txn.WatchReply) {
 	resolved := l.watches.Resolve(w)
 	if resolved.Locked == nil {
 		return
 	}
-	reply.Awaits, reply.Stranded = l.recovery.Stranded(l.now, resolved.Locked)
-	if w.Late(l.now) && (resolved.Time < w.Need || resolved.Time <= w.After.Time) {
+	_, stranded := l.recovery.Stranded(l.now, resolved.Locked)
+	if stranded || w.Late(l.now) && (resolved.Time < w.Need || resolved.Time <= w.After.Time) {
+		reply.Stall = *l.recovery.ExplainLock(l.now, resolved.Locked)
 		l.reportAwaited(resolved.Locked)
 	}
 }
 
 // sendChanges sends a reply, or returns false if there is no room for it.
 func (l *Leader) sendChanges(w *watches.Watch, reply txn.WatchReply) bool {
-	size := watchReplyBytes
+	size := watchReplyBytes + len(reply.Stall.Detail)
 	for i := range reply.Changes {
 		size += reply.Changes[i].Size()
 	}

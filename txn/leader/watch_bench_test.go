@@ -19,8 +19,7 @@ func BenchmarkIdleWatches(b *testing.B) {
 
 func idleWatches(b *testing.B, prepared int, prefix string) {
 	const watchers, commits = 1000, 100
-	o := newShard(b, Config{RecoverAfter: 1e6 * wire.Second, SessionTimeout: 1e6 * wire.Second})
-	o.Lead(0, 3)
+	o := newWatched(b)
 	for i := range prepared {
 		o.do(wire.KindPrepare, prepare(uint64(1+i), writes(fmt.Sprint([]string{"oldest", "locked/"}[min(i, 1)], i))))
 	}

@@ -76,8 +76,8 @@ type source struct {
 	bytes   int
 	through txn.Stamp // zero before the first reply
 	// These are from the last [txn.WatchReply].
-	more, stranded bool
-	awaits         wire.ShardID
+	more  bool
+	stall txn.Refusal
 }
 
 // Watch is the state of one watch. It is not safe for concurrent use.
@@ -155,15 +155,14 @@ func (w *Watch) Behind() bool {
 	return slices.ContainsFunc(w.sources, func(s source) bool { return s.more })
 }
 
-// Stranded returns a shard at which the watch cannot pass a lock, and the silent shard for which
-// the transaction with that lock waits.
-func (w *Watch) Stranded() (at, awaits wire.ShardID, ok bool) {
+// Stall returns a shard at which a lock stalls the watch, and what that shard says about it, or nil.
+func (w *Watch) Stall() (at wire.ShardID, why *txn.Refusal) {
 	for i := range w.sources {
-		if s := &w.sources[i]; s.stranded {
-			return s.ID, s.awaits, true
+		if s := &w.sources[i]; s.stall.Reason != 0 {
+			return s.ID, &s.stall
 		}
 	}
-	return 0, 0, false
+	return 0, nil
 }
 
 // Requests returns the requests of the next round, at least one. Next must have returned false.
@@ -215,7 +214,7 @@ func (w *Watch) Add(replies []Reply) error {
 			return &GenerationError{s.ID, s.Generation, r.Generation}
 		}
 		s.Generation, s.Known, s.more = r.Generation, true, r.More
-		s.stranded, s.awaits = r.Stranded, r.Awaits
+		s.stall = r.Stall
 		if s.through.Before(r.Through) { // a former leader may be behind
 			s.through = r.Through
 		}
