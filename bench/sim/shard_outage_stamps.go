@@ -59,7 +59,8 @@ func (h *healthyWatches) keepCopy(g, source wire.ShardID) {
 		for _, err = range db.Watch(ctx, client.WatchOptions{Prefix: c.prefix, After: after, Progress: true}) {
 			break
 		}
-		if o.c.situations[stampRefused]++; !errors.Is(err, client.ErrTooOld) {
+		o.c.situations[stampRefused]++
+		if !errors.Is(err, client.ErrTooOld) {
 			o.w.fail("a watch of %s takes the stamp %v of another shard: %v", c.prefix, after, err)
 		}
 		return
@@ -67,7 +68,8 @@ func (h *healthyWatches) keepCopy(g, source wire.ShardID) {
 	if ofFeed {
 		o.c.situations[stampForOtherKeys]++
 	}
-	if c.stamp, h.copies = after.String(), append(h.copies, c); err == nil {
+	c.stamp, h.copies = after.String(), append(h.copies, c)
+	if err == nil {
 		err = c.keep(ctx, db, after)
 	}
 	o.w.fail("the copy of %s after %v: %v", c.prefix, after, err)

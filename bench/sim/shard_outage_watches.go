@@ -92,7 +92,8 @@ func (h *healthyWatches) follow(f *feed) {
 				o.w.fail("the watch of %s fails: %v", f.key, err)
 				return
 			}
-			if h.show(f, &commit); o.w.chance(0.2) {
+			h.show(f, &commit)
+			if o.w.chance(0.2) {
 				break
 			}
 		}
@@ -103,7 +104,8 @@ func (h *healthyWatches) show(f *feed, commit *client.Commit) {
 	o := h.o
 	var n int64
 	for _, c := range commit.Changes {
-		if n, _ = txn.ParseNumber(c.Value); c.Key != f.key {
+		n, _ = txn.ParseNumber(c.Value)
+		if c.Key != f.key {
 			o.w.fail("the watch of %s shows %s", f.key, c.Key)
 		}
 	}

@@ -37,8 +37,8 @@ func wrongQuiet() string {
 			case 0: // more than the history keeps
 				add(80)
 				sure = false
-			case 1:
-				add(1)
+			case 1: // a change that the history never gets
+				all = append(all, txn.Change{Key: []byte("key"), Stamp: txn.EndOf(txn.Timestamp(11 + len(all)))})
 				h.Reset(txn.Timestamp(10 + len(all)))
 				sure = false
 			default:

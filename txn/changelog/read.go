@@ -41,8 +41,8 @@ func (h *History) Read(q *txn.WatchRequest, empty txn.Stamp, settled txn.Timesta
 		runs = h.collect(&q.Select, from, upTo)
 		reply.Changes = changesOf(runs, &q.Select, uint64(q.Skip))
 	}
-	// A reply without changes leaves only with More. It must if it renews the stamp. No client skips
-	// everything, but if such a request waited, each iteration would collect all again.
+	// A reply without changes leaves only with More. It must if it renews the stamp. No client
+	// skips everything, but if such a request waited, each iteration would collect all again.
 	renews := end == settled && end != never
 	reply.More = upTo < settled || len(reply.Changes) == 0 && (renews || len(runs) > 0)
 	cut(&reply)

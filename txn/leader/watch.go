@@ -3,6 +3,7 @@ package leader
 import (
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/leader/recovery"
 	"github.com/anodekv/anode/txn/leader/watches"
 	"github.com/anodekv/anode/txn/participant"
 )
@@ -44,8 +45,10 @@ func (l *Leader) admitWatch(w *watches.Watch) {
 	case !l.watches.Keep(l.now, w, l.memory.bytes):
 		l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many watches wait"})
 	case w.Need != 0:
-		if r, key := asRead(w), l.watches.Resolve(w).Locked; key != nil {
-			l.explainOutage(&r, key)
+		if key := l.watches.Resolve(w).Locked; key != nil {
+			if why := whyStranded(l.recovery, l.now, key); why != nil {
+				l.refuseWatch(w, why)
+			}
 		}
 	}
 }
@@ -69,25 +72,25 @@ func (l *Leader) answerWatch(w *watches.Watch) bool {
 		l.refuseWatch(w, bad)
 		return true
 	}
-	if send {
-		l.noteStall(w, &reply)
+	if !send {
+		return false
 	}
-	return send && l.sendChanges(w, reply)
+	if key := stallOf(l.recovery, l.now, w, l.watches.Resolve(w)); key != nil {
+		reply.Stall = *l.recovery.ExplainLock(l.now, key)
+		l.reportAwaited(key)
+	}
+	return l.sendChanges(w, reply)
 }
 
-// noteStall lets a reply say which lock stalls its watch: one that an outage keeps, or one that has
-// held back the whole request. The watch then counts as waiting for that transaction, so that its
-// client withdraws it if it can.
-func (l *Leader) noteStall(w *watches.Watch, reply *txn.WatchReply) {
-	resolved := l.watches.Resolve(w)
-	if resolved.Locked == nil {
-		return
+// stallOf returns the key whose lock stalls a watch, or nil. That is a lock that an outage keeps,
+// or one that has held back the whole request. The watch then counts as waiting for it, so that the
+// client of its transaction withdraws that if it can.
+func stallOf(r *recovery.Recovery, now wire.Time, w *watches.Watch, resolved participant.Resolution) []byte {
+	heldBack := w.Late(now) && (resolved.Time < w.Need || resolved.Time <= w.After.Time)
+	if resolved.Locked == nil || !heldBack && whyStranded(r, now, resolved.Locked) == nil {
+		return nil
 	}
-	_, stranded := l.recovery.Stranded(l.now, resolved.Locked)
-	if stranded || w.Late(l.now) && (resolved.Time < w.Need || resolved.Time <= w.After.Time) {
-		reply.Stall = *l.recovery.ExplainLock(l.now, resolved.Locked)
-		l.reportAwaited(resolved.Locked)
-	}
+	return resolved.Locked
 }
 
 // sendChanges sends a reply, or returns false if there is no room for it.

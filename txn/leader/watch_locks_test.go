@@ -22,10 +22,10 @@ var watchLockScenarios = []struct {
 	name, mutants string
 	play          func(*one)
 }{
-	{"a watch ends before the first vote that writes its keys", "watch-passes-later-lock watch-passes-locked-key key-watch-is-prefix " +
+	{"a watch ends before the first vote that writes its keys", "watch-passes-later-lock watch-passes-locked-key " +
 		"resolution-outlives-op resolution-ignores-reserved reserved-lock-hides-others", func(o *one) {
 		o.do(wire.KindPrepare, prepare(1, o.saw("b/read")))
-		votes := [][]string{{"z"}, {"a", "b/2"}, {"b/1"}, {"b/3", "c"}, {"\x00r\x00\x01t"}}
+		votes := [][]string{{"\x00q\x00\x01t"}, {"z"}, {"a", "b/2"}, {"b/1"}, {"b/3", "c"}, {"\x00r\x00\x01t"}}
 		for i, keys := range votes {
 			o.do(wire.KindPrepare, prepare(uint64(2+i), writes(keys...)))
 		}

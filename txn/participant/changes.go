@@ -89,7 +89,7 @@ func (r *Reader) Resolve() Resolution {
 }
 
 // ResolveIn returns the resolution of selected keys. It looks only at their locks.
-func (r *Reader) ResolveIn(s *txn.Selection) Resolution {
+func (r Locks) ResolveIn(s *txn.Selection) Resolution {
 	x := Resolution{Time: r.clock}
 	if s.Exact {
 		if id, locked := r.locks.Writer(s.Prefix); locked && s.Covers(s.Prefix) {

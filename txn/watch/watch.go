@@ -155,7 +155,7 @@ func (w *Watch) Behind() bool {
 	return slices.ContainsFunc(w.sources, func(s source) bool { return s.more })
 }
 
-// Stall returns a shard at which a lock stalls the watch, and what that shard says about it, or nil.
+// Stall returns a shard at which a lock stalls the watch, and what it says about that, or nil.
 func (w *Watch) Stall() (at wire.ShardID, why *txn.Refusal) {
 	for i := range w.sources {
 		if s := &w.sources[i]; s.stall.Reason != 0 {

@@ -19,12 +19,12 @@ type prefix struct {
 	reserved bool
 }
 
-func (r *resolver) resolve(state *participant.Reader, s *txn.Selection) participant.Resolution {
+func (r *resolver) resolve(locks participant.Locks, s *txn.Selection) participant.Resolution {
 	if s.Exact {
-		return state.ResolveIn(s)
+		return locks.ResolveIn(s)
 	}
-	if op := state.Applied(); r.op != op {
-		*r = resolver{op: op, all: state.Resolve()}
+	if op := locks.Applied(); r.op != op {
+		*r = resolver{op: op, all: locks.Resolve()}
 	}
 	if r.all.Locked == nil || s.Covers(r.all.Locked) {
 		return r.all
@@ -33,7 +33,7 @@ func (r *resolver) resolve(state *participant.Reader, s *txn.Selection) particip
 	if known {
 		return found
 	}
-	if found = state.ResolveIn(s); found.Locked != nil {
+	if found = locks.ResolveIn(s); found.Locked != nil {
 		if r.byPrefix == nil {
 			r.byPrefix = map[prefix]participant.Resolution{}
 		}

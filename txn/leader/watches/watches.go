@@ -155,7 +155,7 @@ func (s *Set) resolvedTime(w *Watch) txn.Timestamp {
 
 // Resolve returns how far the locks of its keys let a watch go.
 func (s *Set) Resolve(w *Watch) participant.Resolution {
-	return s.resolver.resolve(s.shard.State, &w.Select)
+	return s.resolver.resolve(participant.Locks{Reader: s.shard.State}, &w.Select)
 }
 
 // Waits reports whether a request is the copy of one that waits.
