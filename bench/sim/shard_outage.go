@@ -54,7 +54,7 @@ func newShardOutage(seed int64, fault shardFault) *shardOutage {
 		p.Window, p.Batch, p.Keep, p.Retention, p.Garbage = 64, 1336, 0, 30*wire.Second, 4<<20
 		p.Journal, p.Large, p.OlderLevel = p.Journal || fault.needsJournal, false, false
 		p.Kernel = KernelPlan{}
-		p.longHistory = true
+		p.longHistory, p.longSessions = true, true
 	})
 	s.mortality, s.stranger = 0, nil
 	net := s.c.net
