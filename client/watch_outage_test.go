@@ -119,12 +119,15 @@ var watchOutageScenarios = []struct {
 		if err != nil {
 			return err
 		}
-		for commit := range p.db.Watch(p.in(3*time.Second), client.WatchOptions{Key: key, After: before, Progress: true}) {
+		for commit, err := range p.db.Watch(p.in(3*time.Second), client.WatchOptions{Key: key, After: before, Progress: true}) {
 			if commit.Stamp.Compare(now) >= 0 {
 				return errors.New("the watch has passed the lock")
 			}
+			if err != nil {
+				return cmp.Or(blamesDeadShard("the watch", err), blamesDeadShard("a read", second(p.db.Get(p.in(time.Second), key))))
+			}
 		}
-		return blamesDeadShard("a read", second(p.db.Get(p.in(time.Second), key)))
+		return errors.New("the watch has ended without an error")
 	}},
 	{"a stalled watch names the dead shard", "watch-hides-stranded outage-unexplained idle-watch-hides-silence", func(p *payments) error {
 		key, before := p.at(1, 0), stampNow(p.t.(*testing.T), p.db)

@@ -397,7 +397,8 @@ func TestStampOfOneShardContinuesOnlyItsHashSlot(t *testing.T) {
 		streamOf(t, db.Follow(ctx, client.WatchOptions{Key: y, After: saved})).expect(y)
 	}
 	// The stamps of earlier releases name no slot.
-	old, _ := client.ParseStamp(stamps[1].String()[:strings.Index(stamps[1].String(), ".")] + ".x")
+	text, _, _ := strings.Cut(stamps[1].String(), ".")
+	old, _ := client.ParseStamp(text + ".x")
 	streamOf(t, db.Watch(ctx, client.WatchOptions{Prefix: tag, After: old})).expect(tag+"a1", tag+"b")
 }
 
