@@ -8,6 +8,7 @@ import (
 
 	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/slots"
 )
 
@@ -75,4 +76,13 @@ func checkRequirements(ctx context.Context, c *Client, l *slots.Layout, all []co
 		}
 	}
 	return nil
+}
+
+// blameLevel corrects the error of a commit with requirements that a leader has refused as
+// malformed. After a loss of data, a shard can be at a lower level than the client knows.
+func blameLevel(err error) {
+	if o, ok := errors.AsType[Obstacle](err); ok && o.Reason == txn.ReasonMalformed {
+		e, _ := asError(err)
+		e.Kind = ErrUnsupported
+	}
 }

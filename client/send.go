@@ -55,6 +55,9 @@ func (s sender) sendIn(ctx context.Context, l *slots.Layout, b *buffer, writes b
 	}
 	b.addWork(k, writes)
 	sums, err := s.c.commit(ctx, k, "", s.stamp)
+	if writes && b.hasRequired() {
+		blameLevel(err)
+	}
 	if len(sums) > 0 {
 		b.setSums(l, sums)
 	}
