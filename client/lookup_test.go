@@ -109,17 +109,17 @@ var versionScenarios = []struct {
 	{"a value gets no later version", "later-version-shown later-version-trusted", feature.Newest, func(v *versioned) {
 		for _, next := range []string{"2", "1"} {
 			v.write("1", v.a, v.keyAt(0, "near"))
-			attempts := 0
+			attempts, mixed := 0, false
 			err := v.db.View(v.ctx, func(ctx context.Context, tx *client.Txn) error {
 				_, _ = tx.GetAll(ctx, v.a, v.keyAt(0, "near"))
 				if attempts++; attempts == 1 {
 					v.write(next, v.a, v.keyAt(0, "near"))
 				}
 				p, err := tx.Lookup(ctx, v.a)
-				ensure(err != nil || string(p.Value) == next, p)
+				mixed = mixed || err == nil && string(p.Value) != next
 				return err
 			})
-			ensure(err == nil && attempts == 2, err, attempts)
+			ensure(err == nil && attempts == 2 && !mixed, err, attempts, mixed)
 		}
 	}},
 	{"the first condition that fails is named", "requirement-hides-earlier own-write-keeps-version", feature.Newest, requirementsRunInOrder},
@@ -158,7 +158,14 @@ var versionScenarios = []struct {
 }
 
 func allShowOneVersion(v *versioned) {
+	began, _ := v.db.Stamp(v.ctx)
 	version := v.write("1", v.a, v.b)
+	for _, after := range []client.Stamp{began, {}} { // from the history, and from a scan
+		for commit, err := range v.db.Follow(v.ctx, client.WatchOptions{After: after}) {
+			ensure(err == nil && commit.Changes[0].Version == version && commit.Changes[1].Version == version, commit, err)
+			break
+		}
+	}
 	snapshot, err := v.db.Snapshot(v.ctx)
 	ensure(err == nil, err)
 	check := func(p client.Pair, err error) {

@@ -54,6 +54,9 @@ type Change struct {
 	Expired bool
 	// Expires is when the new value expires, or 0.
 	Expires Timestamp
+	// Versioned means that the time of the stamp is the version of the new value. That is false of
+	// a sum that a later part of its merged transaction has replaced. Older servers never set it.
+	Versioned bool
 }
 
 // Size returns at least the number of bytes that a change takes in a reply.

@@ -12,6 +12,10 @@ func TestMutantsOfVersions(t *testing.T) {
 	catch(t, "requirement-ignored requirement-unlocked requirement-not-sent tombstone-has-version past-has-present-version later-version-shown",
 		focus{shards: 3, workloads: "none", faults: "clock jump", adapt: onlyVersions}.run)
 	catch(t, "move-changes-version", focus{mode: Mode{Moves: true}, shards: 2, workloads: "none", faults: "clock jump", plan: moveQuickly, adapt: onlyVersions}.run)
+	catch(t, "each-sum-has-version", func(seed int64) error {
+		_, err := Run(seed)
+		return err
+	})
 	catch(t, "lost-versions-return", loseWhileAhead)
 }
 

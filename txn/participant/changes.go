@@ -11,12 +11,14 @@ import (
 
 // write applies the writes of a commit to the store, and adds them to the history. vote is the time
 // of this shard's vote. expired means that they delete keys whose time has come. parts are the
-// result of [Reader.partsOf].
-func (s *State) write(writes []txn.Write, parts txn.Parts, at txn.Position, vote txn.Timestamp, stamp txn.Stamp, expired bool) {
+// result of [Reader.partsOf], and sums is the number of the additions that the writes came from.
+func (s *State) write(writes []txn.Write, parts txn.Parts, sums int, at txn.Position, vote txn.Timestamp, stamp txn.Stamp, expired bool) {
 	s.store.Retain(min(s.history.FirstShared(), at.Op)) // an empty history is about to share values
+	last := lastWrites(writes, parts, sums)
 	for i := range writes {
 		w := &writes[i]
 		c := txn.Change{Stamp: stamp, Key: w.Key, Deleted: w.Delete, Expired: expired}
+		c.Versioned = !w.Delete && (last == nil || last[string(w.Key)] == i)
 		if len(parts) > 0 {
 			c.Stamp = stamp.OfPart(parts[i])
 		}

@@ -22,6 +22,19 @@ func VersionOf(store *mvcc.Reader, key []byte, at txn.Timestamp) txn.Timestamp {
 	return v.Time
 }
 
+// lastWrites returns the index of the last write of each key, which alone gets a version. It
+// returns nil if no parts can have added to the same key.
+func lastWrites(writes []txn.Write, parts txn.Parts, sums int) map[string]int {
+	if len(parts) == 0 || sums < 2 {
+		return nil
+	}
+	last := make(map[string]int, len(writes))
+	for i := range writes {
+		last[string(writes[i].Key)] = i
+	}
+	return last
+}
+
 // unmetRequirement returns the key of the first requirement that is false, or nil.
 func unmetRequirement(store *mvcc.Reader, work *txn.Work) []byte {
 	for i := range work.Reads {

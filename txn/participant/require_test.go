@@ -76,6 +76,16 @@ var requireScenarios = []struct {
 	{"below its level it is a read that fails", "requirement-below-level", "conflict at k, conflict at none", feature.LastRelease, func(o *one) string {
 		return o.verdict(wire.KindSubmit, submit(1, requires("k", o.version("k")))) + ", " + o.verdict(wire.KindSubmit, submit(2, requires("none", 0)))
 	}},
+	{"of merged additions only the last sum has a version", "each-sum-has-version", "n=1 false, m=1 true, n=3 true, k= false", feature.Gate, func(o *one) (all string) {
+		after := txn.EndOf(o.Clock())
+		merged := join(add("n", 1), add("m", 1), add("n", 2), deletes("k"))
+		o.do(wire.KindSubmit, enc(&txn.Submit{ID: tid(1), Session: 1, Work: merged, Parts: txn.Parts{0, 0, 1, 1}}))
+		reply, _ := restored(o.t.(*testing.T), o).history.Read(&txn.WatchRequest{After: after}, txn.Stamp{}, o.Clock())
+		for _, c := range reply.Changes {
+			all += fmt.Sprintf(", %s=%s %v", c.Key, c.Value, c.Versioned)
+		}
+		return all[2:]
+	}},
 	{"a clock that is ahead repeats no lost version", "lost-versions-return", "true true", feature.Gate, func(o *one) string {
 		survivor := restored(o.t.(*testing.T), o) // entries have the time 0, so the clock only counts
 		for range 100 {
