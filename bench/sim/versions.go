@@ -55,9 +55,9 @@ type keyVersion struct {
 // versions is what a run knows about the documents.
 type versions struct {
 	values map[keyVersion]string
-	// shown is the highest version that a client has got, and changed the time of the latest write
-	// or deletion at any replica.
-	shown, changed map[string]client.Version
+	// shown is the highest version that a client has got, and stored the highest one at any replica.
+	// changed also counts the times of deletions.
+	shown, stored, changed map[string]client.Version
 	// edited has the versions whose edit has committed.
 	edited map[keyVersion]bool
 	// dump is the last one, or nil.
@@ -74,7 +74,7 @@ func (s *simulation) drawVersions(seed int64) {
 
 func (s *simulation) addVersions() {
 	type byKey = map[string]client.Version
-	s.c.versions = &versions{values: map[keyVersion]string{}, shown: byKey{}, changed: byKey{}, edited: map[keyVersion]bool{}}
+	s.c.versions = &versions{values: map[keyVersion]string{}, shown: byKey{}, stored: byKey{}, changed: byKey{}, edited: map[keyVersion]bool{}}
 	s.mix = append(s.mix, workload{"versions", 60, (*caller).useVersions})
 }
 
@@ -97,6 +97,7 @@ func (v *versions) checkStore(s *hosted) {
 		v.changed[key] = max(v.changed[key], client.Version(stored.Time))
 		if found && !stored.Deleted {
 			v.name(s.c.w, key, client.Version(stored.Time), stored.Value)
+			v.stored[key] = max(v.stored[key], client.Version(stored.Time))
 		}
 	}
 }
@@ -166,6 +167,8 @@ func (c *caller) lookUp(ctx context.Context, key string) (client.Version, error)
 func (c *caller) edit(ctx context.Context) error {
 	v, order := c.s.c.versions, c.Rand.Perm(len(documents))
 	key := documents[order[0]]
+	last := v.changed[key]
+	deleted := last > v.stored[key] && !c.s.plan().Moves // the source of a move deletes keys, too
 	version, err := c.lookUp(ctx, key)
 	if err != nil {
 		return err
@@ -186,7 +189,7 @@ func (c *caller) edit(ctx context.Context) error {
 	_, replaces := writes[key]
 	switch intact := !c.s.memory.void; {
 	case errors.Is(err, client.ErrConditionFailed):
-		if intact && v.changed[key] <= version {
+		if intact && (v.changed[key] <= version || version == 0 && deleted && v.changed[key] == last) {
 			c.Violation("%q has not changed since version %d: %v", key, version, err)
 		}
 		c.s.c.situations[editOutdated]++

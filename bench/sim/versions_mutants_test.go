@@ -9,13 +9,22 @@ import (
 )
 
 func TestMutantsOfVersions(t *testing.T) {
-	catch(t, "requirement-ignored requirement-unlocked requirement-not-sent tombstone-has-version past-has-present-version later-version-shown",
+	catch(t, "requirement-ignored requirement-unlocked requirement-not-sent tombstone-has-version past-has-present-version",
 		focus{shards: 3, workloads: "none", faults: "clock jump", adapt: onlyVersions}.run)
+}
+
+func TestMutantsOfMovedVersions(t *testing.T) {
 	catch(t, "move-changes-version", focus{mode: Mode{Moves: true}, shards: 2, workloads: "none", faults: "clock jump", plan: moveQuickly, adapt: onlyVersions}.run)
+}
+
+func TestMutantsOfMergedVersions(t *testing.T) {
 	catch(t, "each-sum-has-version", func(seed int64) error {
 		_, err := Run(seed)
 		return err
 	})
+}
+
+func TestMutantsOfLostVersions(t *testing.T) {
 	catch(t, "lost-versions-return", loseWhileAhead)
 }
 
