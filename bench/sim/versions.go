@@ -17,8 +17,8 @@ import (
 //
 //   - No version names two values of a key, whether a client has got it or a replica has stored it.
 //     That also holds after a loss of data.
-//   - Unless data is lost, versions rise in real time, no edit of an outdated version commits, and
-//     only such an edit fails.
+//   - Unless data is lost, versions rise in real time, and change only by a write, not by a move. No
+//     edit of an outdated version commits, and only such an edit fails.
 //   - Requirements are serializable. A flag is raised on the condition that the other flag is
 //     absent, so no reader finds both. One of two tokens always exists, so no transaction can
 //     require that both are absent.
@@ -58,6 +58,9 @@ type versions struct {
 	// shown is the highest version that a client has got, and stored the highest one at any replica.
 	// changed also counts the times of deletions.
 	shown, stored, changed map[string]client.Version
+	// first has the version with which a client has first seen each value, or 0 once a restore may
+	// have written it again.
+	first map[string]client.Version
 	// edited has the versions whose edit has committed.
 	edited map[keyVersion]bool
 	// dump is the last one, or nil.
@@ -74,7 +77,9 @@ func (s *simulation) drawVersions(seed int64) {
 
 func (s *simulation) addVersions() {
 	type byKey = map[string]client.Version
-	s.c.versions = &versions{values: map[keyVersion]string{}, shown: byKey{}, stored: byKey{}, changed: byKey{}, edited: map[keyVersion]bool{}}
+	s.c.versions = &versions{
+		values: map[keyVersion]string{}, shown: byKey{}, stored: byKey{}, changed: byKey{}, first: byKey{}, edited: map[keyVersion]bool{},
+	}
 	s.mix = append(s.mix, workload{"versions", 60, (*caller).useVersions})
 }
 
@@ -108,6 +113,12 @@ func (c *caller) saw(p client.Pair, before client.Version) {
 	v := c.s.c.versions
 	if p.Version <= 0 || p.Version < before && !c.s.memory.void {
 		c.Violation("%q has version %d, after %d", p.Key, p.Version, before)
+	}
+	switch first, known := v.first[string(p.Value)]; {
+	case !known:
+		v.first[string(p.Value)] = p.Version
+	case first != 0 && first != p.Version && !c.s.memory.void:
+		c.Violation("%q has version %d, and had version %d with the same write", p.Key, p.Version, first)
 	}
 	v.name(c.s.w, p.Key, p.Version, p.Value)
 	v.shown[p.Key] = max(v.shown[p.Key], p.Version)
@@ -249,6 +260,9 @@ func (c *caller) overwrite(ctx context.Context) error {
 func (c *caller) dumpOrRestore(ctx context.Context) error {
 	v := c.s.c.versions
 	if v.dump != nil && c.Chance(0.5) {
+		for _, value := range v.dump {
+			v.first[string(value)] = 0
+		}
 		err := c.writeDocuments(ctx, nil, v.dump)
 		if err == nil {
 			c.s.c.situations[dumpRestored]++

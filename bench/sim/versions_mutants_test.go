@@ -35,9 +35,9 @@ func onlyVersions(s *simulation) {
 	s.addVersions()
 }
 
-// loseWhileAhead cuts the power while the clocks of the shards only count commands.
+// loseWhileAhead cuts the power while the clock of the shard only counts commands.
 func loseWhileAhead(seed int64) error {
-	_, err := runPowerLoss(seed, func(p *Plan) { p.Hosts, p.Shards, p.Replicas, p.AwaitSync = 3, 2, 3, false }, func(p *powerLoss) {
+	_, err := runPowerLoss(seed, func(p *Plan) { p.Hosts, p.Shards, p.Replicas, p.AwaitSync = 3, 1, 3, false }, func(p *powerLoss) {
 		p.addVersions()
 		p.mix[len(p.mix)-1].share *= 20
 		for _, by := range []int64{int64(60 * wire.Second), -int64(60 * wire.Second)} {
@@ -46,9 +46,12 @@ func loseWhileAhead(seed int64) error {
 			}
 			p.work(2 * busyFor)
 		}
-		for g := range p.c.shards {
+		for range 3 {
 			p.hurry()
-			p.cutShard(wire.ShardID(g))
+			p.cutShard(0)
+			for _, client := range p.clients { // or they move the clock past all that they have seen
+				client.restart()
+			}
 			p.await(3*wire.Second, p.serves)
 			p.work(2 * busyFor)
 		}
