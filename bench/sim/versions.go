@@ -17,8 +17,8 @@ import (
 //
 //   - No version names two values of a key, whether a client has got it or a replica has stored it.
 //     That also holds after a loss of data.
-//   - Unless data is lost, versions rise in real time, and change only by a write, not by a move. No
-//     edit of an outdated version commits, and only such an edit fails.
+//   - Unless data is lost, versions rise in real time, and change only by a write, not by a move.
+//     No edit of an outdated version commits, and only such an edit fails.
 //   - Requirements are serializable. A flag is raised on the condition that the other flag is
 //     absent, so no reader finds both. One of two tokens always exists, so no transaction can
 //     require that both are absent.
@@ -33,7 +33,7 @@ const (
 )
 
 const (
-	// firstVersionsSeed is above the seeds that tests and mutants name, so that they keep their runs.
+	// firstVersionsSeed is above the seeds that tests and mutants name, which keep their runs.
 	firstVersionsSeed = 1000
 	// versionsPrefix begins the keys. The history omits them.
 	versionsPrefix = scratchPrefix + "version/"
@@ -55,7 +55,7 @@ type keyVersion struct {
 // versions is what a run knows about the documents.
 type versions struct {
 	values map[keyVersion]string
-	// shown is the highest version that a client has got, and stored the highest one at any replica.
+	// shown is the highest version that a client has got, and stored the highest at any replica.
 	// changed also counts the times of deletions.
 	shown, stored, changed map[string]client.Version
 	// first has the version with which a client has first seen each value, or 0 once a restore may

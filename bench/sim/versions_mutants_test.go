@@ -35,9 +35,9 @@ func onlyVersions(s *simulation) {
 	s.addVersions()
 }
 
-// loseWhileAhead cuts the power while the clock of the shard only counts commands.
+// loseWhileAhead cuts the power while the clocks of the shards only count commands.
 func loseWhileAhead(seed int64) error {
-	_, err := runPowerLoss(seed, func(p *Plan) { p.Hosts, p.Shards, p.Replicas, p.AwaitSync = 3, 1, 3, false }, func(p *powerLoss) {
+	_, err := runPowerLoss(seed, func(p *Plan) { p.Hosts, p.Shards, p.Replicas, p.AwaitSync = 3, 2, 3, false }, func(p *powerLoss) {
 		p.addVersions()
 		p.mix[len(p.mix)-1].share *= 20
 		for _, by := range []int64{int64(60 * wire.Second), -int64(60 * wire.Second)} {
@@ -48,6 +48,10 @@ func loseWhileAhead(seed int64) error {
 		}
 		for range 3 {
 			p.hurry()
+			for _, s := range p.c.shards[1] { // it has the same hosts, and would pass its clock on
+				s.journal.hangs = true
+				p.w.after(lossWindow, func() { s.journal.hangs = false })
+			}
 			p.cutShard(0)
 			for _, client := range p.clients { // or they move the clock past all that they have seen
 				client.restart()
