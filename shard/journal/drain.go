@@ -92,16 +92,19 @@ func (l *Logged) drain(path string, segmentBytes int, f files) (err error) {
 	if err := d.readEnd(); err != nil {
 		return err
 	}
-	// Without a marker the journal was closed, or somebody has just removed the marker.
-	if !marked(path) && logged.reach <= d.end {
-		return nil
-	}
 	dir, err := opendir.Open(path)
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
 	f.use(dir)
+	// Without a marker the journal was closed or drained, or somebody has just removed the marker.
+	if !marked(path) && logged.reach <= d.end {
+		if d.corrupt != nil || logged.reach <= d.end-uint64(len(d.tail)) {
+			return nil
+		}
+		return d.appendStream(nil, segmentBytes, f) // the last batch may not be synced
+	}
 	rest := logged.after(d.end)
 	whole := d.corrupt == nil && !logged.unsure && // nothing is damaged
 		logged.reach <= d.end+uint64(len(rest)) && // nothing is missing that was durable

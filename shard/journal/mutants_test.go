@@ -120,6 +120,7 @@ func TestMutantsOfTheNodeLog(t *testing.T) {
 		"damage to the last segment write":           {"short-journal-is-torn"},
 		"a log that does not fit":                    {"marker-ignored", "old-log-copy-counts", "short-log-unnoticed"},
 		"a removed marker":                           {"unmarked-not-drained", "lost-marker-unrepaired"},
+		"a removed marker and a failed sync":         {"unmarked-trusts-last-batch"},
 		"files of the log are removed":               {"lost-log-unrepaired", "repair-copies-nothing"},
 		"an orderly stop":                            {"marker-of-this-version"},
 		"a journal that cannot be closed":            {"needed-log-removed"},

@@ -28,6 +28,7 @@ var nodeLogStories = map[string]func(testing.TB) string{
 	"damage to the last segment write":           damageLastFlush,
 	"a log that does not fit":                    replaceLog,
 	"a removed marker":                           removeMarkerAndKill,
+	"a removed marker and a failed sync":         removeMarkerAndFailSync,
 	"files of the log are removed":               removeLogFiles,
 	"an orderly stop":                            stopInOrder,
 	"a journal that cannot be closed":            failClose,
@@ -266,6 +267,23 @@ func removeMarkerAndKill(t testing.TB) string {
 	if lost, err := s.RepairFiles(true); lost == nil || err != nil || !marked(s.cfg.Dir) {
 		return fmt.Sprintf("the marker is not written again: %v, %v", lost, err)
 	}
+	return n.restart()
+}
+
+// The segment shows the records, but only the log has them on disk. The power fails again before
+// the shard loads.
+func removeMarkerAndFailSync(t testing.TB) string {
+	n := newSimNode(t, 0, 1)
+	s := n.shards[0]
+	n.put(40_000, 0)
+	succeed(t, os.Remove(markerPath(s.cfg.Dir)))
+	n.disk.fails = func(string) error { return syscall.EIO }
+	if s.writeSegment() == nil {
+		return "the write has not failed"
+	}
+	n.disk.fails = nil
+	n.kill()
+	succeed(t, n.startLog(true))
 	return n.restart()
 }
 
