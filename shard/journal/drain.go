@@ -31,6 +31,11 @@ func drainAll(dataDir string, together, segmentBytes int, newFiles func() files)
 	if err != nil {
 		return err
 	}
+	if len(logged.streams) > 0 {
+		if err := syncNodeLog(dataDir, newFiles()); err != nil {
+			return err
+		}
+	}
 	entries, err := os.ReadDir(dataDir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -51,6 +56,18 @@ func drainAll(dataDir string, together, segmentBytes int, newFiles func() files)
 		return err
 	}
 	return os.RemoveAll(filepath.Join(dataDir, nodeLogName))
+}
+
+// syncNodeLog makes sure that a later drain finds no file that this one has not read. Such a file
+// could have a failed write, and a gap behind it would make a drained journal incomplete.
+func syncNodeLog(dataDir string, f files) error {
+	dir, err := opendir.Open(filepath.Join(dataDir, nodeLogName))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	f.use(dir)
+	return f.sync()
 }
 
 // drainOwn drains a journal that this process has failed to close.

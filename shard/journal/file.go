@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"unsafe"
 
+	"github.com/anodekv/anode/internal/fsync"
 	"github.com/anodekv/anode/internal/opendir"
 )
 
@@ -22,6 +23,8 @@ type files interface {
 	// rename returns when the new name is on stable storage.
 	rename(from, to string) error
 	remove(path string) error
+	// sync returns when no power loss can bring a removed file back.
+	sync() error
 }
 
 type file interface {
@@ -70,6 +73,8 @@ func (s *system) rename(from, to string) error {
 }
 
 func (s *system) remove(path string) error { return s.dir.Remove(filepath.Base(path)) }
+
+func (s *system) sync() error { return fsync.Dir(s.dir.Path()) }
 
 func (f *systemFile) close() { _ = f.Close() } // everything in it is synced
 

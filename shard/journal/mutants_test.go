@@ -136,6 +136,8 @@ func TestMutantsOfTheNodeLog(t *testing.T) {
 			mutant.Catch(t, name, story, func() string { return nodeLogStories[story](t) })
 		}
 	}
+	const rareSeed = 13514 // one in thousands gets there
+	mutant.Catch(t, "removed-log-returns", "a seed of the node log", func() string { return runSeed(t, rareSeed, map[string]int{}) })
 	for _, name := range []string{"logged-before-written", "piece-after-hole", "lap-freed-early", "former-lap-counts",
 		"drain-trusts-last-batch", "marker-removal-unsynced"} {
 		mutant.Catch(t, name, "seeds of the node log", mutant.Seeds(500, func(seed int64) string { return runSeed(t, seed, map[string]int{}) }))

@@ -129,11 +129,23 @@ func (s *simFiles) rename(from, to string) error {
 	if err := s.system.rename(from, to); err != nil {
 		return err
 	}
-	d.removed = slices.DeleteFunc(d.removed, func(f removedFile) bool { return filepath.Dir(f.path) == filepath.Dir(to) })
+	d.forgetRemoved(filepath.Dir(to))
 	if d.dead {
 		return errDead
 	}
 	return nil
+}
+
+func (s *simFiles) sync() error {
+	if s.disk.dead {
+		return errDead
+	}
+	s.disk.forgetRemoved(s.dir.Path())
+	return nil
+}
+
+func (d *simDisk) forgetRemoved(dir string) {
+	d.removed = slices.DeleteFunc(d.removed, func(f removedFile) bool { return filepath.Dir(f.path) == dir })
 }
 
 func (s *simFiles) remove(path string) error {
