@@ -116,9 +116,6 @@ func (p Plan) sessionTimeout() wire.Duration {
 	if p.Moves {
 		return sessionBound / 2
 	}
-	if p.longSessions {
-		return cmp.Or(p.Settings.SessionTimeout, sessionBound+2*outageTime)
-	}
 	return cmp.Or(p.Settings.SessionTimeout, sessionBound)
 }
 
@@ -128,7 +125,7 @@ func (p Plan) sessionIdle() wire.Duration {
 	if p.Settings.SessionTimeout != 0 {
 		return 0
 	}
-	return min(p.sessionTimeout(), sessionBound) / 4
+	return p.sessionTimeout() / 4
 }
 
 // historyBytes returns the history of the first host. A watch has to outlast a move, and to
