@@ -51,7 +51,7 @@ func withBounds(err *Error, failed txn.Write) *Error {
 
 // explainBounds is withBounds for the buffered write of the error's key.
 func (b *buffer) explainBounds(err *Error) *Error {
-	if e := b.find(err.Key); e != nil {
+	if e := b.find(err.Key); e != nil && b.order.firstRequirement(err.Key) < 0 { // that may have failed
 		return withBounds(err, e.write)
 	}
 	return err

@@ -48,6 +48,7 @@ type entry struct {
 	span    fastpath.Span // of the read, or zero
 	value   []byte        // that was read
 	expires txn.Timestamp // of that value
+	version Version       // of that value, or 0 if it came without one
 	written bool
 	write   txn.Write // without its key
 	order   int       // of the write, see writeOrder
@@ -140,6 +141,9 @@ func (b *buffer) recordAssumed(key string, value []byte) {
 	b.valid = false
 }
 
+// distrust lets the read of an entry be validated, whichever moments it has shown.
+func (b *buffer) distrust(e *entry) { e.span, b.valid = fastpath.Span{}, false }
+
 // recordScan adds a cursor whose ranges count as read.
 func (b *buffer) recordScan(cur *cursor) {
 	b.cursors = append(b.cursors, cur)
@@ -153,6 +157,9 @@ func (b *buffer) recordPages(cur *cursor) { b.valid = cur.consistent }
 // anyTimestamp means that the reads may show any one moment since the transaction began. If they
 // do, it waits for the followers that have not confirmed them yet.
 func (b *buffer) needsValidation(ctx context.Context, c *conn.Conn, anyTimestamp bool) bool {
+	if b.hasRequired() {
+		return true
+	}
 	if !b.valid && (!anyTimestamp || b.hasWritten() || !b.showsOneTimestamp()) {
 		return true
 	}
@@ -185,6 +192,14 @@ func (b *buffer) hasRead() bool {
 	return len(b.cursors) > 0 || slices.ContainsFunc(b.entries, func(e entry) bool { return e.read })
 }
 
+func (b *buffer) hasReadKey(key string) bool {
+	e := b.find(key)
+	return e != nil && e.read
+}
+
+// hasRequired reports whether the shards must evaluate a [Txn.Require].
+func (b *buffer) hasRequired() bool { return len(b.order.required) > 0 }
+
 func (b *buffer) hasWritten() bool {
 	return slices.ContainsFunc(b.entries, func(e entry) bool { return e.written })
 }
@@ -199,6 +214,7 @@ func (b *buffer) inOneShard(c *Client) bool {
 		return g != only[0]
 	}
 	return !slices.ContainsFunc(b.entries, func(e entry) bool { return differs(c.ShardOf(e.key)) }) &&
+		!slices.ContainsFunc(b.order.required, func(r condition) bool { return differs(c.ShardOf(r.key)) }) &&
 		!slices.ContainsFunc(b.scanned(), func(p coordinator.Part) bool { return differs(uint32(p.Shard)) })
 }
 
@@ -228,7 +244,8 @@ func (b *buffer) scanned() []coordinator.Part {
 	return parts
 }
 
-// addWork adds to a call what the transaction has read and, if writes is set, what it writes.
+// addWork adds to a call what the transaction has read and, if writes is set, what it writes and
+// requires.
 func (b *buffer) addWork(k *conn.Call, writes bool) {
 	if len(b.entries) > txn.MaxReadKeys {
 		b.makeRoom(k, writes)
@@ -251,6 +268,10 @@ func (b *buffer) addWork(k *conn.Call, writes bool) {
 			w.Key = key
 			k.Work.Writes = append(k.Work.Writes, w)
 		}
+	}
+	for i := 0; writes && i < len(b.order.required); i++ {
+		r := &b.order.required[i]
+		k.Work.Reads = append(k.Work.Reads, txn.Require(k.Key(r.key), txn.Timestamp(r.version)))
 	}
 	k.Scanned = b.scanned()
 }
@@ -296,7 +317,7 @@ func (b *buffer) split() (first, second buffer) {
 // fork returns an independent copy. It is never valid: that was true of the moment of the read.
 func (b *buffer) fork() buffer {
 	f := buffer{readTime: b.readTime, entries: slices.Clone(b.entries), index: maps.Clone(b.index), fetched: b.fetched, doubt: b.doubt}
-	f.order = writeOrder{b.order.last, slices.Clone(b.order.combined)}
+	f.order = writeOrder{b.order.last, slices.Clone(b.order.combined), slices.Clone(b.order.required)}
 	for i := range f.entries {
 		f.entries[i].needsVersion = true
 	}

@@ -21,6 +21,9 @@
 // and [Client.CompareAndSwap], so that they meet no conflicts. With the option [WithTTL] or
 // [ExpiresAt], a key expires.
 //
+// Each key has a [Version]. [Client.Lookup] returns it, [Txn.Require] makes it a condition, and
+// [VersionTo] tells it to a writer.
+//
 // # Transactions
 //
 // [Client.Update] runs a function as a transaction:

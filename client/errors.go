@@ -25,8 +25,8 @@ var (
 	// keys have moved to another shard. Nothing was applied. Retry it as a new transaction.
 	ErrConflict = errors.New("conflict with another transaction")
 	// ErrConditionFailed means that a key does not have the value that a PutIfAbsent or
-	// CompareAndSwap expects, or that the sum of an AddWithin is out of its bounds. Nothing was
-	// applied.
+	// CompareAndSwap expects, or the version that a Require expects, or that the sum of an
+	// AddWithin is out of its bounds. Nothing was applied.
 	ErrConditionFailed = errors.New("the value is not the expected one")
 	// ErrNotNumber means that an Add has found a value that is not an integer of 64 bits, as
 	// decimal text. Nothing was applied.

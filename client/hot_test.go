@@ -138,6 +138,18 @@ var hotScenarios = []struct {
 				return errors.Join(second(tx.Expires(ctx, h.key)), h.put(ctx, tx))
 			})
 	}},
+	{"an uncommitted value has no version", "uncommitted-has-version", func(h *hotCluster) error {
+		var shown client.Version
+		err := h.reads("7 7", nil, func(ctx context.Context, tx *client.Txn) error {
+			p, _ := tx.Lookup(ctx, h.key)
+			shown = p.Version
+			return h.put(ctx, tx)
+		})
+		if shown != 0 {
+			return fmt.Errorf("it has version %d", shown)
+		}
+		return err
+	}},
 	{"all calls end beside a pipeline with failures, and none is lost", "every-run-pipelined", func(h *hotCluster) error {
 		var raised, longest atomic.Int64
 		callers := h.callers(8, 1)

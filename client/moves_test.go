@@ -108,6 +108,17 @@ var moveScenarios = []struct {
 		ensure(err == nil && !slices.ContainsFunc(values, func(v []byte) bool { return string(v) != "old" }), err, values)
 		ensure(len(scanAcross(snapshot.Scan(s.ctx, client.ScanOptions{Prefix: key}), move)) == 1)
 	}},
+	{"a key keeps its version", "move-changes-version", func(s *split, move func()) {
+		key := s.key(1, "h")
+		ensure(s.db.Put(s.ctx, key, []byte("old")) == nil)
+		snapshot, err := s.db.Snapshot(s.ctx)
+		ensure(err == nil, err)
+		before, _ := s.db.Lookup(s.ctx, key)
+		move()
+		past, _ := snapshot.Lookup(s.ctx, key)
+		after, err := edit(s.ctx, s.db, key, before.Version, nil)
+		ensure(err == nil && before.Version > 0 && past.Version == before.Version && after > before.Version, err, before, past, after)
+	}},
 	{"a watch resumes from before the move", "", func(s *split, move func()) {
 		key := s.key(1, "f")
 		after, err := s.db.Stamp(s.ctx)

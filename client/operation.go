@@ -87,6 +87,7 @@ func (c *Client) operate(ctx context.Context, op, key string, w txn.Write, opts 
 		sum, done = tx.Sum(key), err == nil
 		return isConflict(err), err
 	})
+	o.storeVersion()
 	return sum, done, err
 }
 
@@ -191,7 +192,7 @@ func (t *Txn) commit(ctx context.Context) (err error) {
 	for again := true; again; {
 		again, err = t.firstFailure(ctx, t.contention.sendWrites(ctx, t.sender(), &t.buffer))
 	}
-	if hasKind(err, ErrConditionFailed, ErrNotNumber, ErrTooLarge, ErrDenied) && t.hasRead() && t.hasWritten() {
+	if hasKind(err, ErrConditionFailed, ErrNotNumber, ErrTooLarge, ErrDenied) && t.hasRead() && (t.hasWritten() || t.hasRequired()) {
 		// The key or the argument of the write may follow from a value that is outdated.
 		if failed := t.validateAborted(ctx); failed != nil && !hasKind(failed, ErrTooLarge, ErrDenied) {
 			return unvalidated(failed, err.Error())

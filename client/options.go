@@ -14,6 +14,7 @@ type options struct {
 	priority  Urgency
 	staleness time.Duration
 	stamp     *Stamp
+	version   *Version
 	pipelined bool
 }
 
@@ -78,6 +79,8 @@ func applyOptions(op string, readOnly bool, opts []Option) (options, error) {
 	}
 	if o.stamp != nil {
 		*o.stamp = Stamp{}
+	} else if o.version != nil {
+		o.stamp = new(Stamp)
 	}
 	var why error
 	switch {
@@ -89,6 +92,8 @@ func applyOptions(op string, readOnly bool, opts []Option) (options, error) {
 		why = fmt.Errorf("the staleness is %v: choose a time that is not negative", o.staleness)
 	case o.staleness > 0 && !readOnly:
 		why = fmt.Errorf("the staleness is %v: only View can read the past", o.staleness)
+	case o.version != nil && readOnly:
+		why = errors.New("a transaction that only reads writes no version: use Lookup")
 	case o.stamp != nil && readOnly:
 		why = errors.New("a transaction that only reads has no stamp: use Client.Stamp")
 	case o.pipelined && readOnly:

@@ -85,6 +85,12 @@ func callsWithin(ctx context.Context, db *client.Client, began client.Stamp) []c
 			return db.Update(ctx, scan(client.ScanOptions{Prefix: p, Reverse: true, Limit: 200}))
 		}},
 		{"Get", needsRead, func(p string) error { return errorOf(db.Get(ctx, p+"a")) }},
+		{"Lookup", needsRead, func(p string) error { return errorOf(db.Lookup(ctx, p+"a")) }},
+		{"Update", needsRead, func(p string) error {
+			return db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+				return errors.Join(tx.Require(ctx, p+"gone", 0), tx.Put(ctx, "bill/required", v))
+			})
+		}},
 		{"GetMulti", needsRead, func(p string) error { return errorOf(db.GetMulti(ctx, many(p)...)) }},
 		{"View", needsRead, func(p string) error {
 			return db.View(ctx, func(ctx context.Context, tx *client.Txn) error {

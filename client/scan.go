@@ -21,7 +21,7 @@ type ScanOptions struct {
 	KeysOnly bool
 }
 
-// Pair is a key and its value. The value must not be changed.
+// Pair is a key and its value, from a scan or a lookup. The value must not be changed.
 //
 // The values of one page of a scan share their memory, so one value keeps the whole page from being
 // freed. To keep a few of many for long, copy them.
@@ -30,6 +30,9 @@ type Pair struct {
 	Value []byte
 	// Expires is when the key expires, see [Txn.Expires]. The zero time means never.
 	Expires time.Time
+	// Version names the value. It is 0 if the transaction has written the key itself, or if the
+	// node that has answered a scan is too old to tell versions.
+	Version Version
 }
 
 // Scan returns the keys of a range in order, from all shards. It asks only one shard if the prefix,
@@ -131,10 +134,11 @@ func (t *Txn) next(ctx context.Context, cur *cursor) (pair Pair, ok bool, err er
 				return Pair{}, false, t.failWrite(t.failRead(ctx, "scan", own, why))
 			}
 			if exists {
-				return Pair{own, value, t.c.timeOf(t.find(own).expiry())}, true, nil
+				e := t.find(own)
+				return Pair{own, value, t.c.timeOf(e.expiry()), e.shownVersion(stored, cur.request.KeysOnly)}, true, nil
 			}
 		default:
-			pair = Pair{string(stored.Key), stored.Value, t.c.timeOf(txn.Expiry(stored.Expires))}
+			pair = Pair{string(stored.Key), stored.Value, t.c.timeOf(txn.Expiry(stored.Expires)), Version(stored.Version)}
 			cur.pass(pair.Key)
 			if !t.readOnly {
 				cur.locks.note(pair.Key)

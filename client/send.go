@@ -38,6 +38,15 @@ func (s sender) sendIn(ctx context.Context, l *slots.Layout, b *buffer, writes b
 	if err := b.checkMoves(l); err != nil {
 		return err
 	}
+	if writes && b.hasRequired() {
+		err := checkRequirements(ctx, s.c, l, b.order.required)
+		if err != nil {
+			return err
+		}
+		if !b.hasWritten() {
+			s.stamp = nil
+		}
+	}
 	k := s.c.conn.NewCall(conn.Commit)
 	k.Layout = l
 	k.Counter = s.counter
@@ -46,6 +55,9 @@ func (s sender) sendIn(ctx context.Context, l *slots.Layout, b *buffer, writes b
 	}
 	b.addWork(k, writes)
 	sums, err := s.c.commit(ctx, k, "", s.stamp)
+	if writes && b.hasRequired() {
+		blameLevel(err)
+	}
 	if len(sums) > 0 {
 		b.setSums(l, sums)
 	}

@@ -22,6 +22,9 @@ import (
 //
 // Of two transactions with a common key that one of them writes, the later one has the higher
 // stamp. So the stamp of the commit that took a lock is a fencing token.
+//
+// A watch of one key or hash tag asks only one shard. Its stamps continue only watches within the
+// same hash slot, because the other shards may still commit before them.
 type Stamp struct {
 	at txn.Stamp
 	// cluster is a part of the cluster's bootstrap number.
@@ -30,6 +33,8 @@ type Stamp struct {
 	// between them. The last one is that of all further shards of the bootstrap. Later shards are
 	// listed, or unknown.
 	generations string
+	// slot is empty, or the only hash slot in which a watch may continue, in decimal.
+	slot string
 	// early is set while the stamp is that of a running transaction, see [StampTo]. It records that
 	// somebody has asked for its value.
 	early *atomic.Bool
@@ -59,15 +64,45 @@ func (c *Client) newStamp(at txn.Stamp, shards []watch.Shard) Stamp {
 	return Stamp{at: at, cluster: uint32(c.bootstrap), generations: generationsOf(c.conn.Layout(), shards)}
 }
 
-// generationsOf returns the field generations of a stamp.
-func generationsOf(l *slots.Layout, shards []watch.Shard) string {
+// slotMark is between the generations and the slot in the text of a stamp. No generation has a
+// leading 0. Earlier releases take the slot for the generation of a shard that does not exist.
+const slotMark = ".0"
+
+// slotOf returns the field slot for a set, which is empty unless the set has one slot.
+func slotOf(of slots.Set) string {
+	if of.Count() != 1 {
+		return ""
+	}
+	return strconv.Itoa(int(of[0].From))
+}
+
+// ofWatch returns s as a watch of some slots gives it. The shards that the watch has asked are
+// known in s.
+func (s Stamp) ofWatch(l *slots.Layout, of slots.Set) Stamp {
+	all := listGenerations(l, s.shards(l))
+	if slot := slotOf(of); slot != "" && slices.Contains(all, unknownGeneration) {
+		s.generations, s.slot = strings.Join(all, "."), slot
+	}
+	return s
+}
+
+// continues reports whether a watch of some slots may begin after s.
+func (s Stamp) continues(of slots.Set) bool { return s.slot == "" || s.slot == slotOf(of) }
+
+// listGenerations returns the generation of each shard of a layout.
+func listGenerations(l *slots.Layout, shards []watch.Shard) []string {
 	all := slices.Repeat([]string{unknownGeneration}, l.Shards())
 	for _, s := range shards {
 		if s.Known {
 			all[s.ID] = strconv.Itoa(int(s.Generation))
 		}
 	}
-	bootstrapped := int(l.Bootstrap().Shards)
+	return all
+}
+
+// generationsOf returns the field generations of a stamp.
+func generationsOf(l *slots.Layout, shards []watch.Shard) string {
+	all, bootstrapped := listGenerations(l, shards), int(l.Bootstrap().Shards)
 	for n := len(all); n > bootstrapped && all[n-1] == unknownGeneration || n > 1 && n <= bootstrapped && all[n-1] == all[n-2]; n-- {
 		all = all[:n-1]
 	}
@@ -113,7 +148,11 @@ func (s Stamp) String() string {
 	if s.IsZero() {
 		return ""
 	}
-	return fmt.Sprintf("%016x-%08x-%08x-%s", int64(s.at.Time), s.at.Tie, s.cluster, s.generations)
+	text := fmt.Sprintf("%016x-%08x-%08x-%s", int64(s.at.Time), s.at.Tie, s.cluster, s.generations)
+	if s.slot != "" {
+		text += slotMark + s.slot
+	}
+	return text
 }
 
 // ParseStamp is the inverse of [Stamp.String]. Its error is an [ErrInvalid].
@@ -126,6 +165,11 @@ func ParseStamp(text string) (Stamp, error) {
 	for g := range strings.SplitSeq(s.generations, ".") {
 		if _, bad := strconv.ParseUint(g, 10, 16); g != unknownGeneration {
 			err = cmp.Or(err, bad)
+		}
+	}
+	if i := strings.LastIndexByte(s.generations, '.'); i >= 0 {
+		if slot, marked := strings.CutPrefix(s.generations[i:], slotMark); marked && slot != "" {
+			s.generations, s.slot = s.generations[:i], slot
 		}
 	}
 	if err != nil || s.at.Time <= 0 || s.String() != text {

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -348,4 +350,72 @@ func TestWatchRefusesBadInput(t *testing.T) {
 	if err := db.View(ctx, setting(nil), client.StampTo(&now)); !errors.Is(err, client.ErrInvalid) {
 		t.Errorf("a view with a stamp: %v", err)
 	}
+}
+
+func TestWatchOfOneKey(t *testing.T) {
+	f, ctx := newFake(t, 2), within(t, patience)
+	db, key := f.open(), f.keyAt(0, "key")
+	opts := client.WatchOptions{Key: key}
+	absent := streamOf(t, db.Follow(ctx, opts))
+	absent.expect()
+	stamped(t, db, nil, f.keyAt(0, key+"-backup"))
+	must(t, db.Put(ctx, key, []byte("1"), client.WithTTL(time.Hour)))
+	stamped(t, db, nil, f.keyAt(0, key+"-backup"), f.keyAt(1, key+"-backup"))
+	changed, read := absent.expect(key).Changes[0], streamOf(t, db.Follow(ctx, opts)).expect(key).Changes[0]
+	if string(read.Value) != "1" || !reflect.DeepEqual(changed, read) {
+		t.Errorf("the watch shows %+v, and a snapshot %+v", changed, read)
+	}
+	must(t, db.Delete(ctx, key))
+	absent.expect(key)
+	streamOf(t, db.Watch(ctx, client.WatchOptions{Key: key, Prefix: "k"})).fails(client.ErrInvalid)
+	streamOf(t, db.Watch(ctx, client.WatchOptions{Key: "\x00p"})).fails(client.ErrReservedKey)
+}
+
+// The clocks of shard 1 are behind, so it commits before a stamp that shard 0 has given earlier.
+func TestStampOfOneShardContinuesOnlyItsHashSlot(t *testing.T) {
+	f, ctx := newFake(t, 3), within(t, patience)
+	db := f.open()
+	tag, y := tagOf(db, 0), f.keyAt(1, "y")
+	f.on(0, func(g *fakeShard) { g.ahead = 900 * time.Millisecond })
+	s := streamOf(t, db.Follow(ctx, client.WatchOptions{Prefix: tag + "a"}))
+	snapshot := s.expect().Stamp
+	stamped(t, db, nil, tag+"a")
+	stamps := []client.Stamp{snapshot, s.expect(tag + "a").Stamp}
+	stamped(t, f.open(), nil, y)
+	stamped(t, db, nil, tag+"a1", tag+"b")
+	for _, stamp := range stamps {
+		// Earlier releases take numbers of 16 bits and x, and ignore those beyond the last shard.
+		saved, err := client.ParseStamp(stamp.String())
+		if err != nil || saved != stamp || !regexp.MustCompile(`-0\.x\.x\.0\d+$`).MatchString(stamp.String()) {
+			t.Fatalf("%v is read as %v, %v", stamp, saved, err)
+		}
+		for _, key := range []string{tag + "a1", tag + "b"} {
+			streamOf(t, db.Watch(ctx, client.WatchOptions{Key: key, After: saved})).expect(key)
+		}
+		streamOf(t, db.Watch(ctx, client.WatchOptions{Key: y, After: saved})).fails(client.ErrTooOld)
+		watchAfter(t, db, saved).fails(client.ErrTooOld)
+		streamOf(t, db.Follow(ctx, client.WatchOptions{Key: y, After: saved})).expect(y)
+	}
+	// The stamps of earlier releases name no slot.
+	text, _, _ := strings.Cut(stamps[1].String(), ".")
+	old, _ := client.ParseStamp(text + ".x")
+	streamOf(t, db.Watch(ctx, client.WatchOptions{Prefix: tag, After: old})).expect(tag+"a1", tag+"b")
+}
+
+// Shard 0 forgets the stamp with which the watch began, while its request waits there.
+func TestLargeValuesOfOtherKeysEndNoWatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, ctx := newFake(t, 2), within(t, patience)
+		db, key := f.open(), f.keyAt(1, "config/x")
+		s := streamOf(t, db.Watch(ctx, client.WatchOptions{Prefix: "config/", After: stampNow(t, db), Heartbeat: 5 * time.Second}))
+		go func() {
+			for range 22 {
+				time.Sleep(200 * time.Millisecond)
+				_ = db.Put(ctx, f.keyAt(0, "large"), make([]byte, 1<<20))
+			}
+			_ = db.Put(ctx, key, nil)
+		}()
+		s.expect(key)
+		time.Sleep(time.Second)
+	})
 }

@@ -167,16 +167,11 @@ func (p *pubsub) isEmpty() bool {
 	return len(p.byName[channels])+len(p.byName[patterns])+len(p.byName[shardChannels]) == 0
 }
 
-// startWatches starts the watches that the subscribers need. The caller holds the mutex.
-func (s *server) startWatches(now client.Stamp) {
-	p := &s.pubsub
-	if p.isEmpty() {
-		return
-	}
-	if p.stopMessages == nil {
+// watchMessages starts the watch if subscribers need it. The caller holds the mutex.
+func (s *server) watchMessages(now client.Stamp) {
+	if p := &s.pubsub; !p.isEmpty() && p.stopMessages == nil {
 		p.stopMessages = s.startWatch(client.WatchOptions{Prefix: messagePrefix, After: now}, p.deliverMessages)
 	}
-	s.watchEvents(now)
 }
 
 func stopWatch(stop *context.CancelFunc) {

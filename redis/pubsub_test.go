@@ -41,7 +41,7 @@ func (s *testServer) watchFrom(stamp client.Stamp) {
 	s.pubsub.mu.Lock()
 	defer s.pubsub.mu.Unlock()
 	stopWatch(&s.pubsub.stopMessages)
-	s.startWatches(stamp)
+	s.watchMessages(stamp)
 }
 
 func TestGapDisconnectsSubscribers(t *testing.T) {

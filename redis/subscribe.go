@@ -72,7 +72,9 @@ func (k subscriptionKind) subscribe(c *conn, args [][]byte) {
 	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.Timeout)
 	defer cancel()
 	stamp, among := c.s.fleet.Stamp, &p.unconfirmed
-	if k.getsEvents(c.s, args[1:]) { // only these need all shards
+	covers := slices.ContainsFunc(args[1:], func(name []byte) bool { return k.coversEvents(string(name)) })
+	getsEvents := covers && c.s.setting(eventsSetting) != ""
+	if getsEvents { // only these need all shards
 		stamp, among = c.s.db.Stamp, &p.unconfirmedEvents
 	}
 	c.series.add(among)
@@ -87,7 +89,12 @@ func (k subscriptionKind) subscribe(c *conn, args [][]byte) {
 		k.confirm(c, args[0], name)
 	}
 	own.holding = true
-	c.s.startWatches(now)
+	c.s.watchMessages(now)
+	if getsEvents {
+		c.s.watchEvents(now)
+	} else if covers { // events may have been switched on since, and the stamp is not for their keys
+		c.s.watchEvents(client.Stamp{})
+	}
 	p.mu.Unlock()
 
 	c.receiveDuring(seriesLookahead, func() { c.s.fleet.Flush(ctx) })
@@ -95,12 +102,6 @@ func (k subscriptionKind) subscribe(c *conn, args [][]byte) {
 	defer p.mu.Unlock()
 	c.out.push(append(c.w.Buf, own.held...))
 	c.w.Buf, own.holding, own.held = c.w.Buf[:0], false, nil
-}
-
-// getsEvents reports whether subscriptions would get keyspace events.
-func (k subscriptionKind) getsEvents(s *server, names [][]byte) bool {
-	coversEvents := func(name []byte) bool { return k.coversEvents(string(name)) }
-	return s.setting(eventsSetting) != "" && slices.ContainsFunc(names, coversEvents)
 }
 
 // add adds a subscription, unless it exists. The caller holds the mutex of pubsub.

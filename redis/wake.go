@@ -114,38 +114,38 @@ func (s *server) watchKey(key string) (stop func()) {
 	}
 }
 
-// signalChanges starts a goroutine that signals the changes of keys with a prefix in some slots to
-// their queues. It asks only the owners of these slots: for each change that a watch shows, all of
-// its shards write a log entry.
-func (s *server) signalChanges(prefix string, of slots.Set) context.CancelFunc {
+// signalChanges starts a goroutine that signals the changes of a key to its queue, or with ""
+// those of all keys in some slots. It asks only the owners of these slots: for each change that a
+// watch shows, all of its shards write a log entry.
+func (s *server) signalChanges(key string, of slots.Set) context.CancelFunc {
 	ctx, cancel := context.WithCancel(private.OnlySlots(s.ctx, of))
 	s.tasks.Go(func() {
 		for ctx.Err() == nil {
-			s.signalUntilError(ctx, prefix, of)
+			s.signalUntilError(ctx, key, of)
 			wait.Sleep(ctx, retryPause)
 		}
 	})
 	return cancel
 }
 
-func (s *server) signalUntilError(ctx context.Context, prefix string, of slots.Set) {
+func (s *server) signalUntilError(ctx context.Context, key string, of slots.Set) {
 	after, err := s.db.Stamp(ctx)
 	if err != nil {
 		return
 	}
 	// The signal is for the changes before the stamp.
-	if prefix != "" {
-		s.blocked.signal(prefix)
+	if key != "" {
+		s.blocked.signal(key)
 	} else {
 		s.blocked.signalSlots(of)
 	}
 	var rested time.Time
-	for commit, err := range s.db.Watch(ctx, client.WatchOptions{Prefix: prefix, After: after, KeysOnly: true}) {
+	for commit, err := range s.db.Watch(ctx, client.WatchOptions{Key: key, After: after, KeysOnly: true}) {
 		if err != nil {
 			return
 		}
-		if prefix != "" && time.Since(rested) > watchTurn {
-			s.batches.awaitIdle(prefix, watchRest)
+		if key != "" && time.Since(rested) > watchTurn {
+			s.batches.awaitIdle(key, watchRest)
 			rested = time.Now()
 		}
 		for _, change := range commit.Changes {

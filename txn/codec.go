@@ -131,7 +131,7 @@ func (r *TxnReply) fields(c codec.Coder) []byte {
 }
 
 func (r *ReadRequest) fields(c codec.Coder) []byte {
-	optional := c.StructWithOptional(8, r.Ownership != 0, r.Purpose != 0, r.Turn != 0, len(r.Stable) > 0, len(r.Written) > 0, r.Asks, r.Small, len(r.Announced) > 0, r.Cache != 0, r.Restore != 0)
+	optional := c.StructWithOptional(8, r.Ownership != 0, r.Purpose != 0, r.Turn != 0, len(r.Stable) > 0, len(r.Written) > 0, r.Asks, r.Small, len(r.Announced) > 0, r.Cache != 0, r.Restore != 0, r.Versions)
 	codec.Uint(&c, &r.Nonce)
 	c.BytesList(&r.Keys)
 	c.Bool(&r.Linearizable)
@@ -170,6 +170,9 @@ func (r *ReadRequest) fields(c codec.Coder) []byte {
 	if optional > 9 {
 		codec.Uint(&c, &r.Restore)
 	}
+	if optional > 10 {
+		c.Bool(&r.Versions)
+	}
 	return c.End()
 }
 
@@ -183,7 +186,7 @@ func (v *Value) fields(c codec.Coder) []byte {
 }
 
 func (r *ReadReply) fields(c codec.Coder) []byte {
-	optional := c.StructWithOptional(6, r.Granted, len(r.Stable) > 0, len(r.Terms) > 0, r.Uncommitted != 0, len(r.Cache) > 0)
+	optional := c.StructWithOptional(6, r.Granted, len(r.Stable) > 0, len(r.Terms) > 0, r.Uncommitted != 0, len(r.Cache) > 0, len(r.Versions) > 0)
 	codec.Uint(&c, &r.Nonce)
 	codec.List(&c, &r.Values, (*Value).fields)
 	codec.Uint(&c, &r.Applied)
@@ -204,6 +207,9 @@ func (r *ReadReply) fields(c codec.Coder) []byte {
 	}
 	if optional > 4 {
 		c.Bytes(&r.Cache)
+	}
+	if optional > 5 {
+		c.IntList(&r.Versions)
 	}
 	return c.End()
 }

@@ -56,10 +56,12 @@ type ReadRequest struct {
 	Cache uint8
 	// Restore is the number of the restore that sends the request, or 0 from any other client.
 	Restore uint64
+	// Versions asks for the versions of the keys, see [Require]. A shared read gets none.
+	Versions bool
 }
 
-// Value is the result for one key. At is the position of the version, or the position of the read
-// if the key was absent.
+// Value is the result for one key. At is the position at which the value was written, or the
+// position of the read if the key was absent.
 type Value struct {
 	Found   bool
 	At      Position
@@ -90,6 +92,9 @@ type ReadReply struct {
 	Uncommitted uint64
 	// Cache offers the answers of the leader's kernel to a client that has asked for them.
 	Cache []byte
+	// Versions has the [Timestamp] of each value if the request has asked for that. It is 0 for a
+	// key that is absent or only announced. Older servers send none.
+	Versions []int64
 }
 
 // ValidateRequest asks a leader whether everything that a read-only transaction has read is still
@@ -98,7 +103,7 @@ type ReadReply struct {
 // have returned, on all shards.
 type ValidateRequest struct {
 	Nonce uint64
-	Work  Work // without writes
+	Work  Work // without writes and requirements
 	// Ownership, Asks and Restore are the same as in [ReadRequest].
 	Ownership wire.Op
 	Asks      bool

@@ -42,8 +42,8 @@ const (
 type Failure uint8
 
 const (
-	// FailureCondition: the key exists, or has another value than the expected one, or a sum is
-	// out of its bounds.
+	// FailureCondition: the key exists, or has another value or version than the expected one, or
+	// a sum is out of its bounds.
 	FailureCondition Failure = iota + 1
 	// FailureNumber: the key does not hold a number.
 	FailureNumber

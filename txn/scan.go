@@ -55,6 +55,7 @@ type ScanRequest struct {
 type Pair struct {
 	Key, Value []byte
 	Expires    Timestamp // 0 is never
+	Version    Timestamp // see [Require]; older servers send none
 }
 
 // ScanReply answers a [ScanRequest] with one page.
@@ -113,10 +114,11 @@ func (r *ScanReply) Rest(q ScanRequest) ScanRequest {
 func NextKey(key []byte) []byte { return append(append(make([]byte, 0, len(key)+1), key...), 0) }
 
 func (p *Pair) fields(c codec.Coder) []byte {
-	c.Struct(3)
+	c.Struct(4)
 	c.Bytes(&p.Key)
 	c.Bytes(&p.Value)
 	codec.Int(&c, &p.Expires)
+	codec.Int(&c, &p.Version)
 	return c.End()
 }
 

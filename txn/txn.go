@@ -59,8 +59,8 @@ func (p Position) String() string {
 // the log makes it monotone. Timestamps of different shards are comparable.
 type Timestamp int64
 
-// Read records the read of one key: the position of the version, or the position at which the key
-// was absent.
+// Read records the read of one key: the position at which its value was written, or at which it was
+// absent. It can also be a requirement, see [Require].
 type Read struct {
 	Key   []byte
 	Found bool

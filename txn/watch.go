@@ -7,6 +7,7 @@ import (
 
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn/coordinator/times"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -53,6 +54,9 @@ type Change struct {
 	Expired bool
 	// Expires is when the new value expires, or 0.
 	Expires Timestamp
+	// Versioned means that the time of the stamp is the version of the new value. That is false of
+	// a sum that a later part of its merged transaction has replaced. Older servers never set it.
+	Versioned bool
 }
 
 // Size returns at least the number of bytes that a change takes in a reply.
@@ -66,11 +70,21 @@ type Selection struct {
 	Prefix   []byte
 	Reserved bool // includes keys that begin with [topology.ReservedByte]
 	KeysOnly bool // leaves out the values
+	Exact    bool // selects only the key Prefix; older nodes ignore it
 }
 
 // Covers reports whether the changes of a key are selected.
 func (s *Selection) Covers(key []byte) bool {
-	return bytes.HasPrefix(key, s.Prefix) && (s.Reserved || len(key) > 0 && key[0] != topology.ReservedByte)
+	return bytes.HasPrefix(key, s.Prefix) && (!s.Exact || len(key) == len(s.Prefix)) &&
+		(s.Reserved || len(key) > 0 && key[0] != topology.ReservedByte)
+}
+
+// Slots returns the hash slots that the selected keys can have.
+func (s *Selection) Slots() slots.Set {
+	if s.Exact {
+		return slots.OfKey(s.Prefix)
+	}
+	return slots.OfPrefix(s.Prefix)
 }
 
 // WatchRequest asks a leader for the changes after a stamp. The leader answers when it has some,
@@ -104,11 +118,14 @@ type WatchReply struct {
 	Generation wire.Generation
 	// Changes are in the order of their stamps.
 	Changes []Change
-	// Through is the stamp up to which the client now has all changes that the shard will ever
-	// have. Changes with a later stamp are the beginning of the next commit.
+	// Through is the stamp up to which the client now has all selected changes that the shard will
+	// ever have. Changes with a later stamp are the beginning of the next commit.
 	Through Stamp
-	// More means that the reply ends before the shard's resolved timestamp.
+	// More means that the client should ask again at once. Usually the reply ends before the
+	// resolved timestamp.
 	More bool
+	// Stall, unless its Reason is 0, is what a read is told about the lock that stalls the watch.
+	Stall Refusal
 }
 
 // Message bodies.

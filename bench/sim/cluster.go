@@ -138,6 +138,7 @@ func (c *cluster) inspect(s *hosted) {
 	c.countSituations(s, &now)
 	c.checkReads(s, &now)
 	c.checkSweeps(s)
+	c.versions.checkStore(s)
 	c.live(s, &now)
 	if c.changes != nil {
 		c.changes.inspect(s, &now)

@@ -20,11 +20,14 @@
 //
 // [Mode.Lasting] has one fault that stays, and judges the service before the repair (lasting.go).
 // Some of its seeds judge the calls of a client whose other calls are in trouble (bystander.go).
-// Others judge the keys of healthy shards during the outage of one (shard_outage.go).
+// Others judge the keys, watches and locks of healthy shards during the outage of one
+// (shard_outage.go).
 //
 // The seed decides whether a run has journals, the model of the kernel programs, large values, a
 // client with many callers, distant zones, or a rise of the feature level. Some runs have good
 // clocks, and check the promises that need them (synchronized.go).
+//
+// Half of the seeds from 1000 on also check the versions of keys (versions.go).
 //
 // Most runs with the model also have clients that repeat their reads, so that these hit
 // (readers.go). Between any two steps of a leader, the program may run, and cache.go compares each

@@ -394,6 +394,7 @@ type cluster struct {
 	// deleted has the keys that a client has tried to delete, and those that expire.
 	deleted  map[string]bool
 	expiries expiries
+	versions *versions // or nil
 	// situations counts situations by name.
 	situations map[string]int
 	// calm says that offloads are no longer switched.

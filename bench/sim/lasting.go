@@ -61,6 +61,7 @@ func lastingSituations() []Situation {
 		all = append(all, Situation{f.situation(), always})
 	}
 	all = append(all, within(enough, paymentUnavailable, paymentOutlasted, withdrawnByClient, withdrawnVote)...)
+	all = append(all, within(soon, watchBesideLock, watchStalled, stampForOtherKeys, stampRefused)...)
 	return append(all, within(late, heldByDead, heldByReported, heldByLast)...)
 }
 

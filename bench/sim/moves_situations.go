@@ -116,6 +116,9 @@ func (p Plan) sessionTimeout() wire.Duration {
 	if p.Moves {
 		return sessionBound / 2
 	}
+	if p.longSessions {
+		return cmp.Or(p.Settings.SessionTimeout, sessionBound+2*outageTime)
+	}
 	return cmp.Or(p.Settings.SessionTimeout, sessionBound)
 }
 
@@ -125,7 +128,7 @@ func (p Plan) sessionIdle() wire.Duration {
 	if p.Settings.SessionTimeout != 0 {
 		return 0
 	}
-	return p.sessionTimeout() / 4
+	return min(p.sessionTimeout(), sessionBound) / 4
 }
 
 // historyBytes returns the history of the first host. A watch has to outlast a move, and to

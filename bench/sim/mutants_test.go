@@ -60,12 +60,6 @@ func TestMutants(t *testing.T) {
 		}
 		return ""
 	}))
-	mutant.Catch(t, "never-withdraws", "an outage of a shard", mutant.Seeds(mutantSeeds, func(seed int64) string {
-		if _, err := newShardOutage(seed, shardFaults[0]).run(); err != nil {
-			return err.Error()
-		}
-		return ""
-	}))
 	for name, script := range map[string]string{
 		"yes-not-held": "vote", "provisional-yes-is-final": "vote", "awaited-vote-is-final": "vote", "ring-is-disk": "vote",
 		"commit-not-held": "commit", "inquiry-not-held": "inquiry", "no-not-held": "answers", "window-ignored": "window",
@@ -81,6 +75,19 @@ func TestMutants(t *testing.T) {
 	for _, name := range mistakes {
 		mutant.Catch(t, name, "the simulator", mutant.Seeds(mutantSeeds, func(seed int64) string {
 			if _, err := Run(seed); err != nil {
+				return err.Error()
+			}
+			return ""
+		}))
+	}
+}
+
+func TestMutantsOfOutages(t *testing.T) {
+	for _, name := range []string{
+		"never-withdraws", "watch-waits-for-all-locks", "watch-passes-later-lock", "stamp-continues-anywhere",
+	} {
+		mutant.Catch(t, name, "an outage of a shard", mutant.Seeds(mutantSeeds, func(seed int64) string {
+			if _, err := newShardOutage(seed, shardFaults[0]).run(); err != nil {
 				return err.Error()
 			}
 			return ""

@@ -43,6 +43,8 @@ type Plan struct {
 	clocks    clockQuality
 	// longHistory says that watches have about as much history as in the product.
 	longHistory bool
+	// longSessions says that sessions outlast an outage, as they do in the product.
+	longSessions bool
 	// Crowd is the number of further callers of the first client. With Stubborn they share requests
 	// whatever their conflicts.
 	Crowd    int

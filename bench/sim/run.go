@@ -168,6 +168,7 @@ func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation
 	s.memory.seen = map[txn.Timestamp][]check.Value{}
 	s.attempts = map[int]*attempt{}
 	s.drawMix()
+	s.drawVersions(seed)
 	s.drawRushes(seed)
 	s.sums.tickets = map[int64]bool{}
 	s.stranger = newStranger(s, seed)

@@ -9,6 +9,8 @@ import (
 // The judge of outages. One of three shards is down, slow or cut off, and payers go on with
 // transactions that need it. The keys at the other two shards must stay usable
 // (shard_outage_keys.go), and each call must end as the manual says (shard_outage_payments.go).
+// Watches and locks at those shards must go on (shard_outage_watches.go), and no stamp may lead a
+// watch past a change (shard_outage_stamps.go).
 
 const (
 	// The shards before faultyShard are healthy.
@@ -40,6 +42,7 @@ type shardOutage struct {
 	payers   []string
 	payments []*payment
 	keys     healthyKeys
+	watches  healthyWatches
 	// queueing counts the running payments that may take turns.
 	queueing int
 }
@@ -51,7 +54,7 @@ func newShardOutage(seed int64, fault shardFault) *shardOutage {
 		p.Window, p.Batch, p.Keep, p.Retention, p.Garbage = 64, 1336, 0, 30*wire.Second, 4<<20
 		p.Journal, p.Large, p.OlderLevel = p.Journal || fault.needsJournal, false, false
 		p.Kernel = KernelPlan{}
-		p.longHistory = true
+		p.longHistory, p.longSessions = true, true
 	})
 	s.mortality, s.stranger = 0, nil
 	net := s.c.net
@@ -79,9 +82,14 @@ func (o *shardOutage) play() error {
 	for range 1 + o.w.rand.Intn(3) {
 		o.addPayer(payerKinds[o.w.rand.Intn(len(payerKinds))])
 	}
+	if o.w.chance(0.3) { // few other payers leave a key locked
+		payer{o: o, caller: o.newClient(), forms: paymentForms[:1]}.die()
+	}
+	o.watches.start(o)
 	o.wait(leadTime)
 	o.fault.inject(o)
 	o.keys.watch()
+	o.watches.judge()
 	o.wait(outageTime)
 	if err := o.keys.judgeShare(); err != nil {
 		return o.failed(err.Error())
@@ -90,7 +98,7 @@ func (o *shardOutage) play() error {
 	if !o.repair() {
 		return o.failed("the cluster has not converged after the repair: " + o.unrest())
 	}
-	return inOrder(o.c.contradictions, o.judgeBooks)
+	return inOrder(o.c.contradictions, o.judgeBooks, o.watches.judgeCopies)
 }
 
 // within reports whether a time lies in the outage.

@@ -174,6 +174,10 @@ func (k *healthyKeys) probe(key string) {
 		o.w.fail("a key of a healthy shard cannot be used: %v; %s", err, k.holders.describe(key))
 	case !namesFaultyShard(err):
 		o.w.fail("the error for a locked key does not name the faulty shard: %v; %s", err, k.holders.describe(key))
+	case errors.Is(err, client.ErrConflict):
+		o.w.fail("a call at a locked key ends as a conflict: %v; %s", err, k.holders.describe(key))
+	default:
+		o.watches.probeLocked(k.prober, key)
 	}
 }
 

@@ -179,23 +179,26 @@ func (w *watcher) check(commit *client.Commit, stamp txn.Stamp, shards []watch.S
 		}
 		change := txn.Change{Stamp: stamp, Key: []byte(c.Key), Value: c.Value, Expires: timestampOf(c.Expires), Deleted: c.Deleted, Expired: c.Expired}
 		for _, of := range shards {
-			w.compare(&change, of)
+			w.compare(&change, c.Version, of)
 		}
 	}
 }
 
 // compare compares a change with the store of a replica that has the versions of its time.
-func (w *watcher) compare(c *txn.Change, of watch.Shard) {
+func (w *watcher) compare(c *txn.Change, version client.Version, of watch.Shard) {
 	at := c.Stamp.Time
 	for _, s := range running(w.s.c.shards[of.ID]) {
 		state := s.engine.Participant()
-		if state.Dropped() || state.Generation() != of.Generation || state.Store().Horizon() >= at || state.Resolved() < at || !ownedAt(state, c.Key, at) {
+		if state.Dropped() || state.Generation() != of.Generation || state.Store().Horizon() >= at || state.Resolve().Time < at || !ownedAt(state, c.Key, at) {
 			continue
 		}
 		v, _ := state.Store().AtTime(c.Key, at)
 		follows, precedes := w.amongAdditions(c, v.Value)
 		if v.Time != at || v.Deleted != c.Deleted || string(v.Value) != string(c.Value) && !precedes || !w.s.c.hadExpiry(of.ID, &v, c.Expires) {
 			w.s.w.fail("%v: the watch shows %+v, and the store has %+v", s, c, v)
+		}
+		if stored := !c.Deleted && !precedes; stored && version != client.Version(at) || !stored && version != 0 {
+			w.s.w.fail("%v: the watch shows %+v with version %d, and the store has %+v", s, c, version, v)
 		}
 		before, found := state.Store().AtTime(c.Key, at-1)
 		if value, has := w.keys[string(c.Key)]; !follows && (has != (found && !before.Deleted) || value != string(before.Value)) {

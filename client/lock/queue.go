@@ -105,7 +105,7 @@ func (p *place) claim(ctx context.Context, tx *client.Txn) error {
 // awaitDeletion returns when another place may be gone.
 func (p *place) awaitDeletion(ctx context.Context, key string, ahead int) error {
 	heartbeat := min(time.Duration(ahead)*heartbeatPerPlace, p.ttl/2)
-	for commit, err := range p.db.Watch(ctx, client.WatchOptions{Prefix: key, After: p.since, KeysOnly: true, Heartbeat: heartbeat}) {
+	for commit, err := range p.db.Watch(ctx, client.WatchOptions{Key: key, After: p.since, KeysOnly: true, Heartbeat: heartbeat}) {
 		if errors.Is(err, client.ErrTooOld) {
 			// With a short history, the write for a new stamp outdates those of other waiters.
 			env.Sleep(ctx, p.env, heartbeat)

@@ -109,7 +109,7 @@ func TestShell(t *testing.T) {
 	shell("", 0, "", "")
 	shell("put a 1; get a\nanode put 'b c' \"two\\twords\" # a comment\n\nget 'b c'; count", 0,
 		"1\ntwo\twords\n2\n", "")
-	shell("get a", 0, `{"key":"a","result":"found","value":"1"}`+"\n", "", "-o", "json")
+	shell("get a", 0, `{"key":"a","result":"found","value":"1","version":"V"}`+"\n", "", "-o", "json")
 	shell("txn 'add a 1' 'add a 1'\nscan --keys-only\nexit\nget nothing", 0,
 		"a\t2\na\t3\na\n\"b c\"\n", "")
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -44,6 +45,9 @@ func (s *session) do(stdin string, args ...string) answer {
 	return answer{out.String(), errs.String(), cmd.ProcessState.ExitCode()}
 }
 
+// anyVersion matches the version of a key, for which an expected output has V.
+var anyVersion = regexp.MustCompile(`"version":"[1-9]\d{18}"`)
+
 // want runs a command and checks its exit code, its output, and a part of its standard error.
 func (s *session) want(exit int, out, why string, args ...string) {
 	s.t.Helper()
@@ -53,6 +57,7 @@ func (s *session) want(exit int, out, why string, args ...string) {
 func (s *session) wantFrom(stdin string, exit int, out, why string, args ...string) {
 	s.t.Helper()
 	got := s.do(stdin, args...)
+	got.out = anyVersion.ReplaceAllString(got.out, `"version":"V"`)
 	if got.exit != exit || got.out != out || !strings.Contains(got.errs, why) || (why == "") != (got.errs == "") {
 		s.t.Errorf("%q: exit code %d, standard output %q, standard error %q\nwant %d, %q, %q", args, got.exit, got.out, got.errs, exit, out, why)
 	}
@@ -65,17 +70,17 @@ func TestKeyCommands(t *testing.T) {
 	s.want(0, "", "", "put", "greeting", "hello")
 	s.want(0, "hello\n", "", "get", "greeting")
 	s.want(0, "hello", "", "get", "--raw", "greeting")
-	s.want(0, `{"key":"greeting","result":"found","value":"hello"}`+"\n", "", "get", "greeting", "-o", "json")
+	s.want(0, `{"key":"greeting","result":"found","value":"hello","version":"V"}`+"\n", "", "get", "greeting", "-o", "json")
 	s.want(0, `{"key":"greeting","result":"stored"}`+"\n", "", "put", "greeting", "", "-o", "json")
-	s.want(0, `{"key":"greeting","result":"found","value":""}`+"\n", "", "get", "greeting", "-o", "json")
+	s.want(0, `{"key":"greeting","result":"found","value":"","version":"V"}`+"\n", "", "get", "greeting", "-o", "json")
 	s.want(0, "\n", "", "get", "greeting")
 	s.want(0, "", "", "put", "--", "cold", "-5")
 	s.want(0, "-5\n", "", "get", "cold")
 	s.wantFrom("\x00\xff line\n", 0, "", "", "put", "bytes", "-")
 	s.want(0, "\x00\xff line\n", "", "get", "--raw", "bytes")
-	s.want(0, `{"key":"bytes","result":"found","value_base64":"AP8gbGluZQo="}`+"\n", "", "get", "bytes", "-o", "json")
+	s.want(0, `{"key":"bytes","result":"found","value_base64":"AP8gbGluZQo=","version":"V"}`+"\n", "", "get", "bytes", "-o", "json")
 	s.want(2, "cold\t-5\nbytes\t\"\\x00\\xff line\\n\"\n", `not found: "no"`, "get", "cold", "no", "bytes")
-	s.want(2, `{"key":"cold","result":"found","value":"-5"}`+"\n"+`{"key":"no","result":"absent"}`+"\n", `not found: "no"`, "get", "cold", "no", "-o", "json")
+	s.want(2, `{"key":"cold","result":"found","value":"-5","version":"V"}`+"\n"+`{"key":"no","result":"absent"}`+"\n", `not found: "no"`, "get", "cold", "no", "-o", "json")
 	s.want(0, "", "", "delete", "cold", "no")
 	s.want(2, "", "not found", "get", "cold")
 	s.want(0, `{"key":"cold","result":"deleted"}`+"\n", "", "delete", "cold", "-o", "json")

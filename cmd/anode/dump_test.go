@@ -81,6 +81,13 @@ func TestDumpAndRestore(t *testing.T) {
 	if got := other.do("", "scan", "-o", "json").out; got != all || strings.Count(got, "\n") != 1001 {
 		t.Errorf("restored %d keys, %d were dumped", strings.Count(got, "\n"), strings.Count(all, "\n"))
 	}
+	var dumped, restored struct {
+		Version int64 `json:",string"`
+	}
+	s.json(&dumped, "get", "key/0007")
+	if other.json(&restored, "get", "key/0007"); dumped.Version == 0 || restored.Version <= dumped.Version {
+		t.Errorf("a key with version %d is restored with version %d", dumped.Version, restored.Version)
+	}
 	// An interrupted restore continues, and overwrites nothing.
 	other.do("", "delete", "key/0007", "key/0008")
 	if other.json(&n, "restore", "--resume", file); n != (counts{1001, 2, 999, 0}) {

@@ -28,7 +28,8 @@ The value of a single key is printed as it is, followed by a newline. But a
 terminal gets a value with unprintable characters in double quotes, unless you
 pass --raw. With several keys, each line has a key, a tab and its value, and
 words with spaces or unprintable characters are in double quotes. All keys are
-read at one point in time.` + recordHelp + `
+read at one point in time.` + recordHelp + ` A key that exists also has its "version", and "expires" if it
+expires.
 
 Exit codes:
   0  success
@@ -44,11 +45,14 @@ Exit codes:
 				return errors.New("--raw prints the value of one key: give one key, and no -o json")
 			}
 			return withClient(cmd, func(ctx context.Context, db *client.Client) error {
+				if outputOf(cmd) == "json" {
+					return getRecords(ctx, db, stale, keys)
+				}
 				values, err := getKeys(ctx, db, stale, keys)
 				if err != nil {
 					return err
 				}
-				return printGet(keys, values, outputOf(cmd), raw)
+				return printGet(keys, values, "text", raw)
 			})
 		},
 	}
@@ -66,6 +70,45 @@ func getKeys(ctx context.Context, db *client.Client, stale time.Duration, keys [
 	return client.ViewValue(ctx, db, func(ctx context.Context, tx *client.Txn) ([][]byte, error) {
 		return tx.GetAll(ctx, keys...)
 	}, client.Staleness(stale))
+}
+
+// getRecords prints keys as JSON, as they were at one point in time.
+func getRecords(ctx context.Context, db *client.Client, stale time.Duration, keys []string) error {
+	records, err := client.ViewValue(ctx, db, func(ctx context.Context, tx *client.Txn) ([]record, error) {
+		return lookUpRecords(ctx, tx, keys)
+	}, client.Staleness(stale))
+	if err == nil {
+		err = printRecords(os.Stdout, "json", records...)
+	}
+	if err != nil {
+		return err
+	}
+	var missing []string
+	for _, r := range records {
+		if r.value == nil {
+			missing = append(missing, r.key)
+		}
+	}
+	return notFound(missing)
+}
+
+// lookUpRecords reads keys with their versions, if the nodes can tell them.
+func lookUpRecords(ctx context.Context, tx *client.Txn, keys []string) ([]record, error) {
+	_, _ = tx.Lookup(ctx, keys[0]) // so that GetAll fetches versions; an error comes again below
+	values, err := tx.GetAll(ctx, keys...)
+	if err != nil {
+		return nil, err
+	}
+	records := make([]record, len(keys))
+	for i, key := range keys {
+		pair, err := tx.Lookup(ctx, key)
+		if err != nil && !errors.Is(err, client.ErrNotFound) && !errors.Is(err, client.ErrUnsupported) {
+			return nil, err
+		}
+		records[i] = found(key, values[i])
+		records[i].expires, records[i].version = pair.Expires, pair.Version
+	}
+	return records, nil
 }
 
 func printGet(keys []string, values [][]byte, output string, raw bool) error {
@@ -87,11 +130,20 @@ func printGet(keys []string, values [][]byte, output string, raw bool) error {
 			return err
 		}
 		if values[i] == nil {
-			missing = append(missing, fmt.Sprintf("%.64q", key))
+			missing = append(missing, key)
 		}
 	}
-	if len(missing) > 0 {
-		return errNo{fmt.Errorf("not found: %s", strings.Join(missing, ", "))}
+	return notFound(missing)
+}
+
+// notFound returns the error for keys that do not exist, or nil if there are none.
+func notFound(keys []string) error {
+	if len(keys) == 0 {
+		return nil
 	}
-	return nil
+	quoted := make([]string, len(keys))
+	for i, key := range keys {
+		quoted[i] = fmt.Sprintf("%.64q", key)
+	}
+	return errNo{fmt.Errorf("not found: %s", strings.Join(quoted, ", "))}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
 	"github.com/anodekv/anode/internal/printable"
 )
@@ -14,9 +15,10 @@ import (
 // record is one line of output: a key and what a command found or did.
 type record struct {
 	key     string
-	result  string    // found, absent, stored, deleted, swapped or differs
-	value   []byte    // nil if there is none
-	expires time.Time // zero if the key never expires, or if the command does not show that
+	result  string         // found, absent, stored, deleted, swapped or differs
+	value   []byte         // nil if there is none
+	expires time.Time      // zero if the key never expires, or if the command does not show that
+	version client.Version // 0 if there is none, or if the command does not show it
 }
 
 // MarshalJSON encodes keys and values that are not valid UTF-8 in base64, in fields of their own.
@@ -28,8 +30,10 @@ func (r record) MarshalJSON() ([]byte, error) {
 		Value       *string   `json:"value,omitempty"`
 		ValueBase64 []byte    `json:"value_base64,omitempty"`
 		Expires     time.Time `json:"expires,omitzero"`
+		// Many readers of JSON would round a number of this size.
+		Version client.Version `json:"version,omitzero,string"`
 	}
-	out.Result, out.Expires = r.result, r.expires.UTC()
+	out.Result, out.Expires, out.Version = r.result, r.expires.UTC(), r.version
 	if utf8.ValidString(r.key) {
 		out.Key = r.key
 	} else {

@@ -23,6 +23,7 @@ import (
 type watchFlags struct {
 	opts   client.WatchOptions
 	after  string
+	exact  bool
 	follow bool
 	limit  int
 	output string
@@ -34,7 +35,7 @@ func watchCommand() *cobra.Command {
 		Use:   "watch [PREFIX]",
 		Short: "Print changes as they commit",
 		Long: `Print the changes of the keys that begin with PREFIX, or of all keys, until
-Ctrl-C.
+Ctrl-C. With --exact, PREFIX is one key, and only its shard is asked.
 
 Each commit comes once, whole and in order. It has a line for each key, with
 stored, deleted or expired, the key and its value. A line with commit and its
@@ -52,7 +53,7 @@ Exit codes:
   1  failure`,
 		Example: `  anode watch order/
   anode watch config/ --follow -o json
-  anode watch job/done --limit 1`,
+  anode watch job/done --exact --limit 1`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			w.opts.Prefix = cmp.Or(args...)
@@ -68,6 +69,12 @@ Exit codes:
 			if strings.HasSuffix(w.opts.Prefix, "*") {
 				hintAtPattern(w.opts.Prefix)
 			}
+			if w.exact && w.opts.Prefix == "" {
+				return errors.New("--exact needs a key")
+			}
+			if w.exact {
+				w.opts.Key, w.opts.Prefix = w.opts.Prefix, ""
+			}
 			w.output = outputOf(cmd)
 			return withLongClient(cmd, w.run)
 		},
@@ -75,6 +82,7 @@ Exit codes:
 	clientFlags(cmd, "time limit for finding the cluster")
 	f := cmd.Flags()
 	f.StringVar(&w.after, "after", "", "begin after this `stamp` instead of now")
+	f.BoolVar(&w.exact, "exact", false, "watch only the key PREFIX")
 	f.BoolVar(&w.follow, "follow", false, "print all keys first, and again if changes are missing")
 	f.BoolVar(&w.opts.KeysOnly, "keys-only", false, "do not print values")
 	f.IntVar(&w.limit, "limit", 0, "stop after this many commits; 0 is no limit")

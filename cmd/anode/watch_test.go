@@ -8,7 +8,7 @@ import (
 func TestWatch(t *testing.T) {
 	t.Parallel()
 	s := newSession(t)
-	stamps := regexp.MustCompile(`[0-9a-f]{16}-[-0-9a-f.]+`)
+	stamps := regexp.MustCompile(`[0-9a-f]{16}-[-0-9a-fx.]+`)
 	// watch returns the first stamp of the output.
 	watch := func(want string, args ...string) string {
 		t.Helper()
@@ -24,6 +24,8 @@ func TestWatch(t *testing.T) {
 	s.want(0, "", "", "put", "w/c", "")
 	stamp = watch("deleted\tw/a\nstored\tw/b\ncommit\tS\n", "--after", stamp, "--keys-only", "--limit", "1")
 	watch(`{"stamp":"S","changes":[{"key":"w/c","result":"stored","value":""}]}`+"\n", "--after", stamp, "--limit", "1", "-o", "json")
+	watch("reset\ncommit\tS\n", "--exact", "--follow", "--limit", "1")
+	s.want(1, "", "--exact needs a key", "watch", "--exact")
 	s.want(1, "", "Hint: changes are missing", "watch", "--after", stamp+"7")
 	s.want(1, "", "it must be a stamp", "watch", "--after", "yesterday")
 }

@@ -60,7 +60,7 @@ const (
 	// Withdraw lets a client withdraw a vote until transaction recovery has made it binding.
 	Withdraw wire.Level = 17
 	// Gate lets a restore close a shard to other clients. Followers note when they record a
-	// proposal, and a new leader merges it with that time.
+	// proposal, and a new leader merges it with that time. A transaction can require a version.
 	Gate wire.Level = 18
 
 	// Oldest is the oldest level at which a shard serves. Its leader raises a lower one first.

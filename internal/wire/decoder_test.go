@@ -61,7 +61,8 @@ func withoutEmptyTail(body any) []byte {
 		case slices.Contains([]string{"Credential", "Ownership", "Purpose", "Turn", "Unfinished", "Granted", "Blocked", "Bytes", "Asks", "Saves", "Small", "Uncommitted", "Last", "Restore"}, name) && f.IsZero(),
 			name == "Cache" && f.Kind() == reflect.Uint8 && f.IsZero(),
 			name == "Awaited" && f.IsZero() && v.Type().Name() == "Prepare",
-			(name == "Stable" || name == "Written" || name == "Announced") && f.Len() == 0:
+			(name == "Stable" || name == "Written" || name == "Announced") && f.Len() == 0,
+			name == "Versions" && (f.IsZero() || f.Kind() == reflect.Slice && f.Len() == 0):
 			b = b[:len(b)-1]
 		case slices.Contains([]string{"Undecidable", "Bind", "Stranded", "Awaits", "Capped", "Backdated"}, name) && f.IsZero():
 			b = b[:len(b)-1]

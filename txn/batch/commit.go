@@ -67,6 +67,9 @@ func (c *Coordinator) mergeable(k *call) bool {
 		c.ClassOf(w, nil) != coordinator.ClassWrite {
 		return false
 	}
+	if w.HasRequirements() {
+		return false
+	}
 	owned := true
 	add := func(key []byte, size int) {
 		g, ok := k.layout.Of(key)

@@ -34,6 +34,7 @@ const (
 	flagExpired
 	flagExpires
 	flagLong
+	flagVersioned
 )
 
 func (b *Block) add(c *txn.Change) {
@@ -47,6 +48,9 @@ func (b *Block) add(c *txn.Change) {
 	}
 	if c.Expires != 0 {
 		flags |= flagExpires
+	}
+	if c.Versioned {
+		flags |= flagVersioned
 	}
 	if len(value) >= mvcc.RetainedBytes {
 		flags |= flagLong
@@ -82,6 +86,7 @@ func (b *Block) take(c *txn.Change) bool {
 	c.Stamp = txn.Stamp{Time: txn.Timestamp(binary.LittleEndian.Uint64(text[atTime:])), Tie: binary.LittleEndian.Uint32(text[atTie:])}
 	c.Key, c.Value, b.Text = text[key:value], text[value:end], text[end:]
 	c.Deleted, c.Expired, c.Expires = flags&flagDeleted != 0, flags&flagExpired != 0, 0
+	c.Versioned = flags&flagVersioned != 0
 	if flags&flagExpires != 0 {
 		c.Expires = txn.Timestamp(binary.LittleEndian.Uint64(text[headerBytes:]))
 	}
@@ -107,6 +112,7 @@ type block struct {
 	// so it never decreases from one block to the next.
 	low, high txn.Timestamp
 	bytes     int64
+	offset    int64   // the bytes of all changes that were ever added before it
 	sum       uint64  // see [Head]
 	first     wire.Op // no earlier op has written a value that the block shares with the store
 	age       uint64  // the number of snapshots that were taken before the block began

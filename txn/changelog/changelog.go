@@ -28,6 +28,7 @@ type History struct {
 	blocks    []block
 	forgotten txn.Timestamp
 	bytes     int64 // of all blocks
+	added     int64 // the offset of the next change
 	snapshots uint64
 	pool      pool
 	// newest is the commit of the last change, and largest the largest one that is still complete.
@@ -70,6 +71,7 @@ func (h *History) Forgotten() txn.Timestamp { return h.forgotten }
 func (h *History) Reset(after txn.Timestamp) {
 	h.blocks, h.bytes, h.forgotten = nil, 0, after
 	h.newest, h.largest = commit{}, commit{}
+	h.added++ // so each cursor is before what is left
 }
 
 // Add adds a change that an op has made. It does not copy a value of at least
@@ -90,6 +92,7 @@ func (h *History) Add(op wire.Op, c *txn.Change) {
 // count counts a change of the last block.
 func (h *History) count(b *block, c *txn.Change) {
 	size := b.count(c)
+	h.added += size
 	if h.bytes += size; h.newest.time != c.Stamp.Time {
 		h.newest = commit{time: c.Stamp.Time}
 	}
@@ -112,7 +115,7 @@ func (h *History) begin(op wire.Op, memory Block) {
 	if n := len(h.blocks); n > 0 {
 		high = h.blocks[n-1].high
 	}
-	h.blocks = append(h.blocks, block{Block: memory, low: never, high: high, first: op, age: h.snapshots})
+	h.blocks = append(h.blocks, block{Block: memory, low: never, high: high, offset: h.added, first: op, age: h.snapshots})
 }
 
 // room returns how many bytes the history may have. One large commit comes on top of the limit.

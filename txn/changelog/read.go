@@ -7,13 +7,22 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// readBlocks is the number of blocks after which a reply ends, whether it has changes or not. It
-// bounds the time for a reply.
+// readBlocks bounds the blocks that [History.Quiet] searches at a time.
 const readBlocks = txn.MaxWatchBytes / blockBytes
 
-// Read answers a request with changes up to a time. No change that is added later may have that
-// time or an earlier one. Read returns false if the history has forgotten changes that the request
-// asks for. Keys and values are valid until the next change.
+// stride returns the bytes of changes after which a reply ends, whether they are selected or not.
+// That bounds the time for a reply. And a client whose keys do not change gets a new stamp long
+// before its own one is forgotten.
+func (h *History) stride() int64 { return min(txn.MaxWatchBytes, h.limit/4) }
+
+// Outruns reports whether so many changes follow a stamp that its watch needs a new one.
+func (h *History) Outruns(after txn.Stamp) bool {
+	return after.Before(txn.EndOf(h.forgotten)) || h.added-h.offsetOf(h.search(after)) > h.stride()
+}
+
+// Read answers a request with changes up to a time. No selected change that is added later may have
+// that time or an earlier one. Read returns false if the history has forgotten changes that the
+// request asks for. Keys and values are valid until the next change.
 //
 // empty is a stamp up to which an earlier Read of the same request has found nothing, or zero.
 func (h *History) Read(q *txn.WatchRequest, empty txn.Stamp, settled txn.Timestamp) (reply txn.WatchReply, ok bool) {
@@ -24,22 +33,31 @@ func (h *History) Read(q *txn.WatchRequest, empty txn.Stamp, settled txn.Timesta
 	if from.Before(txn.EndOf(h.forgotten)) {
 		return reply, false
 	}
-	// The blocks count from q.After. So a client whose keys do not change gets a new stamp before
-	// its own one is forgotten.
-	upTo := settled
-	if last := h.search(q.After) + readBlocks; last < len(h.blocks) {
-		upTo = min(upTo, h.blocks[last].high)
+	end := h.endOfStride(q.After)
+	upTo := min(settled, end)
+	reply.Through = txn.EndOf(upTo)
+	var runs []run
+	if from.Before(reply.Through) {
+		runs = h.collect(&q.Select, from, upTo)
+		reply.Changes = changesOf(runs, &q.Select, uint64(q.Skip))
 	}
-	reply.Through, reply.More = txn.EndOf(upTo), upTo < settled
-	if !from.Before(reply.Through) {
-		return reply, true
-	}
-	runs := h.collect(&q.Select, from, upTo)
-	reply.Changes = changesOf(runs, &q.Select, uint64(q.Skip))
-	// No client skips everything. If such a request waited, each iteration would collect all again.
-	reply.More = reply.More || len(runs) > 0 && len(reply.Changes) == 0
+	// A reply without changes leaves only with More. It must if it renews the stamp. No client
+	// skips everything, but if such a request waited, each iteration would collect all again.
+	renews := end == settled && end != never
+	reply.More = upTo < settled || len(reply.Changes) == 0 && (renews || len(runs) > 0)
 	cut(&reply)
 	return reply, true
+}
+
+// endOfStride returns the time at which a reply after a stamp ends at the latest, or never.
+func (h *History) endOfStride(after txn.Stamp) txn.Timestamp {
+	first := h.search(after)
+	for i := first; i < len(h.blocks); i++ {
+		if h.offsetOf(i+1)-h.offsetOf(first) > h.stride() {
+			return h.blocks[i].high
+		}
+	}
+	return never
 }
 
 // search returns the index of the first block that may have a change after a stamp.

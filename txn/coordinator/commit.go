@@ -42,7 +42,7 @@ func (c *Coordinator) commitParts(now wire.Time, token uint64, parts []Part, sta
 	if !c.admit(token, c.limitFor(deletesOnly).callers) || c.suspendFor(now, token, parts) {
 		return
 	}
-	if !slices.ContainsFunc(parts, func(p Part) bool { return len(p.Work.Writes) > 0 }) {
+	if !slices.ContainsFunc(parts, func(p Part) bool { return p.Work.NeedsLog() }) {
 		c.validate(now, token, parts)
 		return
 	}

@@ -40,6 +40,9 @@ func (c *Coordinator) askFormerOwners(now wire.Time, rd *read, part *keyPart, q 
 func (c *Coordinator) onFormerValue(now wire.Time, from Target, req *request, page *txn.ScanReply) {
 	if len(page.Pairs) > 0 {
 		req.read.values[req.slots[0]] = txn.Value{Found: true, Value: page.Pairs[0].Value, Expires: page.Pairs[0].Expires}
+		if req.read.versions != nil {
+			req.read.versions[req.slots[0]] = page.Pairs[0].Version
+		}
 	} else if page.More { // it says nothing about the key
 		c.ignore(IgnoredMalformed)
 		return

@@ -64,10 +64,10 @@ const (
 
 // ClassOf returns the class of a commit.
 func (c *Coordinator) ClassOf(work *txn.Work, scanned []Part) Class {
-	if len(work.Writes) == 0 {
+	if !work.NeedsLog() {
 		return ClassRead
 	}
-	if work.Writes[0].Delete && len(scanned) == 0 && twopc.DeletesOnly(work) {
+	if len(work.Writes) > 0 && work.Writes[0].Delete && len(scanned) == 0 && twopc.DeletesOnly(work) {
 		if _, ok := c.onlyShard(work); ok {
 			return ClassDelete
 		}

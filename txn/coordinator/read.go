@@ -13,6 +13,7 @@ import (
 type read struct {
 	token    uint64
 	values   []txn.Value     // of a read
+	versions []txn.Timestamp // of the values, or nil
 	pages    []txn.ScanReply // of a scan
 	round    *Watched        // of a watch
 	turn     *openTurn       // of a request for one
@@ -60,6 +61,13 @@ func (c *Coordinator) ReadAt(now wire.Time, token uint64, keys [][]byte, time tx
 	c.read(now, token, keys)
 }
 
+// ReadVersions is any of the reads above, as q says, that also returns [Completion.Versions].
+func (c *Coordinator) ReadVersions(now wire.Time, token uint64, keys [][]byte, q *txn.ReadRequest) {
+	c.pool.readRequest = *q
+	c.pool.readRequest.Versions = true
+	c.read(now, token, keys)
+}
+
 func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(false).callers) {
@@ -80,6 +88,9 @@ func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 	rd.consistent, rd.values, rd.requests = body.Linearizable, rd.oneValue[:], rd.oneRequest[:0]
 	if len(keys) != 1 {
 		rd.values, rd.requests = make([]txn.Value, len(keys)), make([]*request, 0, len(parts))
+	}
+	if body.Versions {
+		rd.versions = make([]txn.Timestamp, len(keys))
 	}
 	for i := range parts {
 		part := &parts[i]
@@ -189,6 +200,7 @@ func (c *Coordinator) completeRead(rd *read, done Completion) {
 	done.Reserved = rd.reserved
 	done.Doubt = rd.doubt
 	done.Uncommitted = rd.uncommitted
+	done.Versions = rd.versions
 	if rd.round != nil {
 		c.watching--
 	}
@@ -199,6 +211,9 @@ func (c *Coordinator) cancelRead(rd *read) {
 	cause := firstCause(rd.requests)
 	if g := c.shards[cause.Group]; cause.Reason == txn.ReasonQueued && g.lateness.unanswered > 0 {
 		cause = g.lateness.cause // the turns before it wait for the outage, too
+	}
+	if rd.waitsForChanges() {
+		cause = Cause{}
 	}
 	c.endRead(rd, Completion{Result: ResultCancelled, Shard: cause.Group, Cause: cause})
 }
@@ -260,6 +275,9 @@ func (req *request) takeValues(now wire.Time, c *Coordinator, from Target, r *tx
 		*v = r.Values[i]
 		if r.Uncommitted&(1<<i) != 0 {
 			req.read.uncommitted = append(req.read.uncommitted, slot)
+		}
+		if req.read.versions != nil && i < len(r.Versions) {
+			req.read.versions[slot] = txn.Timestamp(r.Versions[i])
 		}
 		if v.Value != nil { // it is part of the datagram, which is reused
 			v.Value = append(make([]byte, 0, len(v.Value)), v.Value...)

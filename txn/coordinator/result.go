@@ -86,6 +86,9 @@ type Completion struct {
 	// Uncommitted has the indices of the Values that are only announced, and may never be
 	// committed. Only reads in a pipelined turn get those.
 	Uncommitted []int
+	// Versions are those of the Values, after [Coordinator.ReadVersions]. One is 0 if the key is
+	// absent, if its value is uncommitted, or if the server is too old.
+	Versions []txn.Timestamp
 	// AnswerBytes is the size of an answer for which a leader had no room, with [ResultOverloaded].
 	AnswerBytes int
 	// Consistent means that all Values or Pages were current at one instant during a linearizable

@@ -1,6 +1,8 @@
 package coordinator
 
 import (
+	"slices"
+
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/watch"
@@ -59,6 +61,12 @@ func (c *Coordinator) onChanges(now wire.Time, from Target, body []byte) {
 		return
 	}
 	c.answered(now, req, from, ResultValues)
+}
+
+// waitsForChanges reports whether a read is a round of a watch that has met no obstacle, and whose
+// shards are silent because nothing has changed.
+func (rd *read) waitsForChanges() bool {
+	return rd.round != nil && rd.round.idle && !slices.ContainsFunc(rd.requests, func(req *request) bool { return req.Cause != Cause{} })
 }
 
 // callers returns the number of operations without the watches, which wait most of the time.

@@ -38,6 +38,7 @@ var plainMistakes = []struct {
 	{"deferred-commit-is-awaited", func(t *testing.T) bool { return !endsDeferral(t, "a reader waits") }},
 	{"deferral-has-no-deadline", func(t *testing.T) bool { return !endsDeferral(t, "the deadline") }},
 	{"deferred-commit-unanswered", func(t *testing.T) bool { return !sendsDeferredCommitOn(t) }},
+	{"lost-vote-returns", reusesLostVote},
 	{"age-by-clock-ahead", func(t *testing.T) bool { return keptWhileAhead(t) != "" }},
 	{"wait-unreported", func(t *testing.T) bool { return unreportedWait(t) != "" }},
 	{"repeated-vote-later-level", repeatsLaterLevel},

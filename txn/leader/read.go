@@ -39,6 +39,7 @@ type read struct {
 	// asks means that the client asks the followers, and fast that the leader relies on it.
 	asks, fast bool
 	small      bool // see [txn.ReadRequest]
+	versions   bool // see [txn.ReadRequest]
 	probe      bool // see turn.Probe
 	// cache is [txn.ReadRequest].Cache for a plain read of one key, and otherwise 0.
 	cache   uint8
@@ -108,7 +109,7 @@ func (l *Leader) read(now wire.Time, from wire.Caller, body []byte) {
 		l.readWithPurpose(r, m)
 		return
 	}
-	r.small = m.Small
+	r.small, r.versions = m.Small, m.Versions
 	r.keys, r.time, r.ofDay, r.asks = m.Keys, m.Time, m.TimeOfDay, m.Asks
 	r.forUpdate, r.began = m.ForUpdate && !m.Linearizable && m.Time == 0, now.Add(-min(max(m.Age, 0), times.MaxAge))
 	r.shared, r.mayWrite = m.Shared && m.Time == 0 && len(m.Keys) <= txn.MaxSharedKeys, !m.Linearizable
@@ -136,8 +137,8 @@ func (l *Leader) validate(now wire.Time, from wire.Caller, body []byte) {
 		return
 	}
 	bad := l.decoder.CheckWorkAt(&m.Work, m.Ownership)
-	if bad == nil && len(m.Work.Writes) > 0 {
-		bad = participant.Malformed("a validation cannot write: submit the transaction")
+	if bad == nil && m.Work.NeedsLog() {
+		bad = participant.Malformed("a validation cannot write, or require a version: submit the transaction")
 	}
 	l.admitRead(r, bad, true)
 }
@@ -246,11 +247,26 @@ func (l *Leader) answerKeys(r *read, w *waiter) {
 		reply.Values = append(reply.Values, v)
 		size += bytesPerValue + len(v.Value)
 	}
+	if r.versions {
+		size += r.addVersions(l.state, reply)
+	}
 	if size > txn.MaxReplyBytes {
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("%d keys hold %d bytes, one answer takes %d: ask for fewer", len(r.keys), size, txn.MaxReplyBytes)})
 		return
 	}
 	l.sendValues(r, w, reply, size)
+}
+
+// addVersions adds the versions of the values to an answer, and returns their size.
+func (r *read) addVersions(state *participant.Reader, reply *txn.ReadReply) (size int) {
+	const bytesPerVersion = 9
+	reply.Versions = make([]int64, len(r.keys))
+	for i, key := range r.keys {
+		if reply.Uncommitted&(1<<i) == 0 {
+			reply.Versions[i] = int64(participant.VersionOf(state.Store(), key, r.time))
+		}
+	}
+	return bytesPerVersion * len(r.keys)
 }
 
 // sendValues sends the answer to a read of keys, or lets the read wait until the answer fits.

@@ -16,7 +16,7 @@ const (
 	// pageBytes is the size of an answer without pairs, with the longest Next. pairBytes is what
 	// the encoding adds to a pair.
 	pageBytes = txn.MaxBoundBytes + 64
-	pairBytes = 16
+	pairBytes = 27
 	// usualPairs bounds the pairs for which a page has room from its beginning.
 	usualPairs = 128
 )
@@ -132,7 +132,7 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 			page.Count++
 			page.Bytes += uint64(len(key) + len(v.Value))
 		default:
-			page.Pairs = append(page.Pairs, txn.Pair{Key: key, Value: v.Value, Expires: v.Expires})
+			page.Pairs = append(page.Pairs, txn.Pair{Key: key, Value: v.Value, Expires: v.Expires, Version: v.Time})
 		}
 	}
 	return false

@@ -120,6 +120,9 @@ var versionScenarios = []moveScenario{
 		w.moveTo(w.a)
 		w.a.write("a=1")
 		got := bodyOf[txn.WatchReply](w.a.watchAfter(w.a.own().Version, saved), wire.KindWatchReply)
+		for got.More && len(got.Changes) == 0 { // a reply covers only a part of so short a history
+			got = bodyOf[txn.WatchReply](w.a.watchAfter(w.a.own().Version, got.Through), wire.KindWatchReply)
+		}
 		must(len(got.Changes) == 1, "a answers %+v", got)
 		flood()
 		must(reasonOf(w.a.watchAfter(w.a.own().Version, saved)) == txn.ReasonTooOld, "a hides that it has forgotten a change")

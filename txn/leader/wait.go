@@ -55,6 +55,21 @@ func (l *Leader) waitRead(r *read, w *waiter, e concurrency.Event) {
 		r.copyTo(w)
 	}
 	l.wait(w, e)
+	if e.Cause != concurrency.Key || r.place != nil {
+		return
+	}
+	if why := whyStranded(l.recovery, l.now, e.Key); why != nil {
+		l.refuseRead(r, why)
+	}
+}
+
+// whyStranded returns what a request is told as it begins to wait for a key, or nil unless an
+// outage keeps that key locked. A client with many such requests sends copies of only a few.
+func whyStranded(r *recovery.Recovery, now wire.Time, key []byte) *txn.Refusal {
+	if _, stranded := r.Stranded(now, key); !stranded {
+		return nil
+	}
+	return r.ExplainLock(now, key)
 }
 
 // wake lets the requests go on whose waits have ended.

@@ -3,12 +3,13 @@ package leader
 import (
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/leader/recovery"
 	"github.com/anodekv/anode/txn/leader/watches"
 	"github.com/anodekv/anode/txn/participant"
 )
 
-// watchReplyBytes is more than a reply without changes takes.
-const watchReplyBytes = 64
+// watchReplyBytes is more than a reply without changes and details takes.
+const watchReplyBytes = 96
 
 func (l *Leader) watch(now wire.Time, from wire.Caller, body []byte) {
 	w := &watches.Watch{From: from, Since: now}
@@ -31,10 +32,24 @@ func asRead(w *watches.Watch) read {
 	return read{readID: readID{wire.KindWatch, w.From, w.Nonce}, watch: w, since: w.Since, ownership: w.Ownership}
 }
 
-// admitWatch answers a request that its user may make, or keeps it.
+// admitWatch answers a request that its user may make, or keeps it. If it waits for a lock, a copy
+// learns that, as the copy of a read does. If it needs a time beyond a lock that an outage keeps,
+// it learns that at once.
 func (l *Leader) admitWatch(w *watches.Watch) {
-	if l.watches.Admit(w) && !l.answerWatch(w) && !l.watches.Keep(l.now, w, l.memory.bytes) {
+	switch {
+	case l.watches.Waits(w):
+		if key := l.watches.Resolve(w).Locked; key != nil {
+			l.refuseWatch(w, l.recovery.ExplainLock(l.now, key))
+		}
+	case !l.watches.Admit(w), l.answerWatch(w):
+	case !l.watches.Keep(l.now, w, l.memory.bytes):
 		l.refuseWatch(w, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: "too many watches wait"})
+	case w.Need != 0:
+		if key := l.watches.Resolve(w).Locked; key != nil {
+			if why := whyStranded(l.recovery, l.now, key); why != nil {
+				l.refuseWatch(w, why)
+			}
+		}
 	}
 }
 
@@ -57,12 +72,30 @@ func (l *Leader) answerWatch(w *watches.Watch) bool {
 		l.refuseWatch(w, bad)
 		return true
 	}
-	return send && l.sendChanges(w, reply)
+	if !send {
+		return false
+	}
+	if key := stallOf(l.recovery, l.now, w, l.watches.Resolve(w)); key != nil {
+		reply.Stall = *l.recovery.ExplainLock(l.now, key)
+		l.reportAwaited(key)
+	}
+	return l.sendChanges(w, reply)
+}
+
+// stallOf returns the key whose lock stalls a watch, or nil. That is a lock that an outage keeps,
+// or one that has held back the whole request. The watch then counts as waiting for it, so that the
+// client of its transaction withdraws that if it can.
+func stallOf(r *recovery.Recovery, now wire.Time, w *watches.Watch, resolved participant.Resolution) []byte {
+	heldBack := w.Late(now) && (resolved.Time < w.Need || resolved.Time <= w.After.Time)
+	if resolved.Locked == nil || !heldBack && whyStranded(r, now, resolved.Locked) == nil {
+		return nil
+	}
+	return resolved.Locked
 }
 
 // sendChanges sends a reply, or returns false if there is no room for it.
 func (l *Leader) sendChanges(w *watches.Watch, reply txn.WatchReply) bool {
-	size := watchReplyBytes
+	size := watchReplyBytes + len(reply.Stall.Detail)
 	for i := range reply.Changes {
 		size += reply.Changes[i].Size()
 	}

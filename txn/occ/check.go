@@ -20,9 +20,10 @@ func (s *Set) Check(store *mvcc.Store, id txn.ID, work *txn.Work) (ok bool, key 
 
 // Holds reports whether everything that work has read is still valid in the store. Once it has
 // failed it fails for ever, whatever happens to the locks, unless the store is older than a read.
+// So it leaves out requirements, which the holder of a lock can make true.
 func Holds(store *mvcc.Store, work *txn.Work) (ok bool, key []byte) {
 	for i := range work.Reads {
-		if r := &work.Reads[i]; !readHolds(store, r) {
+		if r := &work.Reads[i]; !r.IsRequirement() && !readHolds(store, r) {
 			return false, r.Key
 		}
 	}

@@ -1,19 +1,24 @@
 package participant
 
 import (
+	"bytes"
+
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/changelog"
 	"github.com/anodekv/anode/txn/mvcc"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // write applies the writes of a commit to the store, and adds them to the history. vote is the time
 // of this shard's vote. expired means that they delete keys whose time has come. parts are the
-// result of [Reader.partsOf].
-func (s *State) write(writes []txn.Write, parts txn.Parts, at txn.Position, vote txn.Timestamp, stamp txn.Stamp, expired bool) {
+// result of [Reader.partsOf], and sums is the number of the additions that the writes came from.
+func (s *State) write(writes []txn.Write, parts txn.Parts, sums int, at txn.Position, vote txn.Timestamp, stamp txn.Stamp, expired bool) {
 	s.store.Retain(min(s.history.FirstShared(), at.Op)) // an empty history is about to share values
+	last := lastWrites(writes, parts, sums)
 	for i := range writes {
 		w := &writes[i]
 		c := txn.Change{Stamp: stamp, Key: w.Key, Deleted: w.Delete, Expired: expired}
+		c.Versioned = !w.Delete && (last == nil || last[string(w.Key)] == i)
 		if len(parts) > 0 {
 			c.Stamp = stamp.OfPart(parts[i])
 		}
@@ -57,17 +62,54 @@ func (s *State) follow(seen txn.Timestamp) txn.Timestamp {
 	return s.clock
 }
 
-// Resolved returns the resolved timestamp: the time up to which all changes of the shard are
+// Resolution is the resolved timestamp of some keys: the time up to which all of their changes are
 // applied. Later commands get times after the clock, and a prepared transaction cannot commit
-// before its vote. It looks at all prepared transactions.
-func (r *Reader) Resolved() txn.Timestamp {
-	resolved := r.clock
+// before its vote.
+type Resolution struct {
+	Time txn.Timestamp
+	// Locked is a key whose writer keeps Time before the clock, or nil. It is valid until the next
+	// op.
+	Locked []byte
+}
+
+// keepBefore takes a prepared write into account. The order of the calls does not matter.
+func (x *Resolution) keepBefore(vote txn.Timestamp, key []byte) {
+	if vote-1 < x.Time || vote-1 == x.Time && bytes.Compare(key, x.Locked) < 0 {
+		x.Time, x.Locked = vote-1, key
+	}
+}
+
+// Resolve returns the resolution of all keys. It looks at all prepared transactions.
+func (r *Reader) Resolve() Resolution {
+	x := Resolution{Time: r.clock}
 	for id, work := range r.locks.All() {
 		if len(work.Writes) > 0 {
-			resolved = min(resolved, r.find(id).time-1)
+			x.keepBefore(r.find(id).time, work.Writes[0].Key)
 		}
 	}
-	return resolved
+	return x
+}
+
+// ResolveIn returns the resolution of selected keys. It looks only at their locks.
+func (r Locks) ResolveIn(s *txn.Selection) Resolution {
+	x := Resolution{Time: r.clock}
+	if s.Exact {
+		if id, locked := r.locks.Writer(s.Prefix); locked && s.Covers(s.Prefix) {
+			x.keepBefore(r.find(id).time, s.Prefix)
+		}
+		return x
+	}
+	start := s.Prefix
+	if firstOpen := []byte{topology.ReservedByte + 1}; !s.Reserved && bytes.Compare(start, firstOpen) < 0 {
+		start = firstOpen
+	}
+	for key, id := range r.locks.Writes(start, nil, false) {
+		if !s.Covers(key) {
+			break
+		}
+		x.keepBefore(r.find(id).time, key)
+	}
+	return x
 }
 
 // SetHistoryBytes replaces [Config.HistoryBytes] by a positive number.

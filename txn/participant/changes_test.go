@@ -25,7 +25,7 @@ func (o *one) overwrite(n int) {
 // wantOverwrites checks the oldest values in the history.
 func wantOverwrites(t *testing.T, s *State) {
 	t.Helper()
-	reply, _ := s.history.Read(&txn.WatchRequest{After: txn.EndOf(s.history.Forgotten())}, txn.Stamp{}, s.Resolved())
+	reply, _ := s.history.Read(&txn.WatchRequest{After: txn.EndOf(s.history.Forgotten())}, txn.Stamp{}, s.Resolve().Time)
 	if len(reply.Changes) < 10 {
 		t.Fatalf("%d changes", len(reply.Changes))
 	}
@@ -82,7 +82,7 @@ func TestGenerationBeginsWithoutHistory(t *testing.T) {
 	copied.RestoreCopy(wire.Generation(1).Base()+1, nil)
 	empty.RestoreEmpty(1)
 	for _, s := range []*State{copied.State, empty} {
-		if s.Apply(s.applied+1, 1000, nil, nil); s.history.Forgotten() != 1000 || s.history.Bytes() > 0 {
+		if s.Apply(s.applied+1, 1<<40, nil, nil); s.history.Forgotten() != 1<<40 || s.history.Bytes() > 0 {
 			t.Errorf("%d bytes of changes after %d", s.history.Bytes(), s.history.Forgotten())
 		}
 	}

@@ -78,7 +78,7 @@ func (c *Commit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 // commit applies the writes of a prepared transaction.
 func (s *State) commit(r *record, time txn.Timestamp, at txn.Position) Result {
 	s.clock = max(s.clock, time)
-	s.write(r.prepare.Work.Writes, r.prepare.Parts, at, r.time, txn.StampOf(r.id, time), false)
+	s.write(r.prepare.Work.Writes, r.prepare.Parts, len(r.sums), at, r.time, txn.StampOf(r.id, time), false)
 	s.rememberCommit(r, time)
 	return s.finish(r, txn.StatusCommitted, time)
 }

@@ -25,7 +25,7 @@ func (s *State) validate(t Transaction, work *txn.Work, parts txn.Parts, r *reco
 		r.key = nil // a conflict with a move
 	} else if ClosedTo(&s.Reader, t) {
 		r.key = nil // a conflict with a restore
-	} else if ok, key := s.locks.Check(s.store, r.id, work); !ok {
+	} else if ok, key := s.locks.Check(s.store, r.id, readsAtLevel(s.level, work)); !ok {
 		r.key = bytes.Clone(key) // the command's memory is reused
 	} else if e = s.evaluate(work, parts); e.why != 0 {
 		r.key, r.failure = bytes.Clone(e.key), e.why
@@ -35,9 +35,13 @@ func (s *State) validate(t Transaction, work *txn.Work, parts txn.Parts, r *reco
 	return e, false
 }
 
-// evaluate evaluates the operations of a transaction in the present state. No other transaction may
-// have locked their keys. Below the level of operations all writes only set keys.
+// evaluate evaluates the requirements of a transaction in the present state, and then its
+// operations. No other transaction may have locked their keys. Below the level of operations all
+// writes only set keys.
 func (r *Reader) evaluate(work *txn.Work, parts txn.Parts) evaluated {
+	if key := unmetRequirement(r.Store(), work); key != nil {
+		return evaluated{key: key, why: txn.FailureCondition}
+	}
 	if meaning(r.level).lacksExpiry() && work.HasExpiry() {
 		work = withoutExpiry(work) // leaders refuse it, but a merge does not
 	}

@@ -51,7 +51,7 @@ func (r *Reader) Foresee(t Transaction) (status txn.Status, key []byte, ok bool)
 // that was replaced without knowing it would take such a read for outdated, and nobody confirms an
 // early no.
 func (r *Reader) isBehind(work *txn.Work) bool {
-	return slices.ContainsFunc(work.Reads, func(read txn.Read) bool { return read.At.Op > r.applied }) ||
+	return slices.ContainsFunc(work.Reads, func(read txn.Read) bool { return read.At.Op > r.applied && !read.IsRequirement() }) ||
 		slices.ContainsFunc(work.Ranges, func(read txn.Range) bool { return read.At.Op > r.applied })
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/leader/times"
 )
 
 // After an accepted loss a shard begins a new generation. It begins empty ([State.RestoreEmpty]) or
@@ -15,6 +16,8 @@ import (
 //     that nobody takes a version of the lost end for another one. Reads that found a key absent
 //     before the generation are not valid any more, because the key may have been written and
 //     deleted in the lost end.
+//   - The clock skips [times.LostSpan]. If it was ahead of the wall clocks, it has only counted
+//     commands in the lost end, and would give the same timestamps to other values.
 //   - Sessions end, but their records above the client's low-water mark remain. They answer
 //     retransmitted requests. Without a record a retransmitted request is not executed, because it
 //     names a session that is closed: it may have been answered in the lost end. Clients open new
@@ -63,7 +66,7 @@ func (s *State) RestoreCopy(op wire.Op, merged [][]byte) {
 // beginWithCopy does what an accepted loss and a cold start have in common.
 func (s *State) beginWithCopy(op wire.Op, merged [][]byte) {
 	ended := s.clock
-	s.applied = op - 1
+	s.applied, s.clock = op-1, ended+times.LostSpan
 	known := map[txn.ID]bool{}
 	for _, command := range merged {
 		id, _ := Identify(command)

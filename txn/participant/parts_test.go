@@ -41,7 +41,7 @@ func oneAt(t failer, level wire.Level) *one {
 
 // shown returns the keys that a watch shows after a stamp, each with its part of transaction 1.
 func (s *State) shown(after txn.Stamp) string {
-	reply, _ := s.history.Read(&txn.WatchRequest{After: after}, txn.Stamp{}, s.Resolved())
+	reply, _ := s.history.Read(&txn.WatchRequest{After: after}, txn.Stamp{}, s.Resolve().Time)
 	var all []string
 	for _, c := range reply.Changes {
 		all = append(all, fmt.Sprintf("%s:%d", c.Key, c.Stamp.Tie-txn.StampOf(tid(1), c.Stamp.Time).Tie))

@@ -56,7 +56,7 @@ func (c *Submit) apply(s *State, at txn.Position, _ txn.Timestamp) Result {
 	if e, ok := s.validate(c, &m.Work, m.Parts, r); ok {
 		time := s.follow(m.After)
 		r.status, r.time, r.sums = txn.StatusCommitted, time, e.sums
-		s.write(e.writes, s.partsOf(m.Parts, e.writes), at, time, txn.StampOf(m.ID, time), false)
+		s.write(e.writes, s.partsOf(m.Parts, e.writes), len(e.sums), at, time, txn.StampOf(m.ID, time), false)
 		s.noteTimestamp(&m.Work)
 	}
 	s.addRecord(open, r)

@@ -32,7 +32,7 @@ func (c *Sweep) apply(s *State, at txn.Position, time txn.Timestamp) Result {
 	}
 	due := c.due(&s.Reader, min(c.Message.Until, time))
 	deletes, _ := Locks{&s.Reader}.sweepable(due, func(key []byte, locked bool) bool { return locked || turn.Spans(spared).Has(key) })
-	s.write(deletes, nil, at, time, txn.StampOf(txn.ID{Seq: uint64(s.shard)}, time), true)
+	s.write(deletes, nil, 0, at, time, txn.StampOf(txn.ID{Seq: uint64(s.shard)}, time), true)
 	s.counts.ExpiredKeys += uint64(len(deletes))
 	return Result{Status: txn.StatusNone}
 }

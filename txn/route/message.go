@@ -45,6 +45,14 @@ func Stranded(at, awaits wire.ShardID) Cause {
 	return Cause{Group: awaits, Reason: txn.ReasonStranded, Detail: detail}
 }
 
+// CauseOf returns the cause that a shard has named in a refusal.
+func CauseOf(at wire.ShardID, why *txn.Refusal) Cause {
+	if why.Reason == txn.ReasonStranded {
+		return Stranded(at, wire.ShardID(why.Shard))
+	}
+	return Cause{Group: at, Reason: why.Reason, Detail: why.Detail}
+}
+
 func (c Cause) isLock() bool { return c.Reason == txn.ReasonLocked || c.Reason == txn.ReasonStranded }
 
 func (c Cause) String() string {

@@ -71,7 +71,7 @@ func (r *Request) nextBody() []byte {
 // mayMeetLocks reports whether a leader may let the request wait for a lock, and a copy is cheap. A
 // copy of a Submit is not: each one that may have arrived makes its outcome harder to know.
 func (r *Request) mayMeetLocks() bool {
-	waits := r.Kind == wire.KindRead || r.Kind == wire.KindScan || r.Kind == wire.KindPrepare
+	waits := r.Kind == wire.KindRead || r.Kind == wire.KindScan || r.Kind == wire.KindPrepare || r.Kind == wire.KindWatch && r.Wait == 0
 	return waits && len(r.Body) <= largeBytes
 }
 

@@ -300,12 +300,9 @@ func (s *Sender) NextDeadline() (wire.Time, bool) {
 func (s *Sender) Refused(now wire.Time, r *Request, by wire.ReplicaID, why *txn.Refusal) bool {
 	r.countRefusal(by)
 	r.Shard.streamed.refused(now, r)
-	cause := Cause{Group: r.Shard.ID, Reason: why.Reason, Detail: why.Detail}
+	cause := CauseOf(r.Shard.ID, why)
 	if s.cfg.Epoch != nil && cause.Detail == txn.MembersChanged {
 		cause.Detail = ""
-	}
-	if why.Reason == txn.ReasonStranded {
-		cause = Stranded(r.Shard.ID, wire.ShardID(why.Shard))
 	}
 	r.setCause(cause)
 	if why.Reason != txn.ReasonNotLeader { // a follower may not know yet

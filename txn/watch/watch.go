@@ -75,7 +75,9 @@ type source struct {
 	changes []txn.Change
 	bytes   int
 	through txn.Stamp // zero before the first reply
-	more    bool      // see [txn.WatchReply]
+	// These are from the last [txn.WatchReply].
+	more  bool
+	stall txn.Refusal
 }
 
 // Watch is the state of one watch. It is not safe for concurrent use.
@@ -153,6 +155,16 @@ func (w *Watch) Behind() bool {
 	return slices.ContainsFunc(w.sources, func(s source) bool { return s.more })
 }
 
+// Stall returns a shard at which a lock stalls the watch, and what it says about that, or nil.
+func (w *Watch) Stall() (at wire.ShardID, why *txn.Refusal) {
+	for i := range w.sources {
+		if s := &w.sources[i]; s.stall.Reason != 0 {
+			return s.ID, &s.stall
+		}
+	}
+	return 0, nil
+}
+
 // Requests returns the requests of the next round, at least one. Next must have returned false.
 func (w *Watch) Requests() (requests []Request) {
 	w.narrow()
@@ -176,6 +188,8 @@ func (w *Watch) Requests() (requests []Request) {
 		default:
 			q.Need, q.Skip = w.need, uint32(partial)
 		}
+		// Skip counts the changes of all keys with the prefix, because an older node sends these.
+		q.Select.Exact = q.Select.Exact && q.Skip == 0
 		requests = append(requests, Request{s.ID, q})
 	}
 	return requests
@@ -200,6 +214,7 @@ func (w *Watch) Add(replies []Reply) error {
 			return &GenerationError{s.ID, s.Generation, r.Generation}
 		}
 		s.Generation, s.Known, s.more = r.Generation, true, r.More
+		s.stall = r.Stall
 		if s.through.Before(r.Through) { // a former leader may be behind
 			s.through = r.Through
 		}
@@ -222,6 +237,16 @@ func (w *Watch) Add(replies []Reply) error {
 // Next returns the changes of the next commit, in the order of their keys. It returns false if
 // there is none whose stamp all shards have resolved.
 func (w *Watch) Next() (commit []txn.Change, ok bool) {
+	for commit, ok = w.next(); ok && w.request.Select.Exact; commit, ok = w.next() {
+		// An older node takes the key for a prefix.
+		if commit = slices.DeleteFunc(commit, func(c txn.Change) bool { return !w.request.Select.Covers(c.Key) }); len(commit) > 0 {
+			break
+		}
+	}
+	return commit, ok
+}
+
+func (w *Watch) next() (commit []txn.Change, ok bool) {
 	first := w.Resolved()
 	for i := range w.sources {
 		if c := w.sources[i].changes; len(c) > 0 && !first.Before(c[0].Stamp) {

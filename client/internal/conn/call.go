@@ -98,6 +98,19 @@ type ReadOptions struct {
 	At        txn.Timestamp // 0 is the present
 	// TimeOfDay means that At was read from a clock. Otherwise it is the time of a commit.
 	TimeOfDay bool
+	// Versions asks for the versions of the keys, too. Such a read shares no request.
+	Versions bool
+}
+
+// request returns the options as those of a request.
+func (how *ReadOptions) request() *txn.ReadRequest {
+	switch {
+	case how.At != 0:
+		return &txn.ReadRequest{Time: how.At, TimeOfDay: how.TimeOfDay}
+	case how.Turn != 0:
+		return &txn.ReadRequest{Turn: how.Turn}
+	}
+	return &txn.ReadRequest{Linearizable: how.Linearizable, ForUpdate: how.ForUpdate, Age: how.Age}
 }
 
 // UsersCall is a request for a page of user records, or with records to store.

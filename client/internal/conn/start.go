@@ -84,7 +84,9 @@ func (c *Conn) start(now wire.Time, k *Call) {
 	c.pending.Add(k.token, k)
 	switch k.kind {
 	case Read:
-		if how := k.How; how.At != 0 {
+		if how := k.How; how.Versions {
+			c.coord.ReadVersions(now, k.token, k.Keys, how.request())
+		} else if how.At != 0 {
 			c.coord.ReadAt(now, k.token, k.Keys, how.At, how.TimeOfDay)
 		} else if how.Turn != 0 {
 			c.coord.ReadInTurn(now, k.token, k.Keys, how.Turn)

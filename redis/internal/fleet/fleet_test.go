@@ -159,7 +159,7 @@ func TestServerReturnsAfterItsLeaseHasExpired(t *testing.T) {
 func TestIdleServerWritesOnlyItsLease(t *testing.T) {
 	a, b := pair(t)
 	b.subscribe(3)
-	now, err := a.Stamp(a.ctx)
+	now, err := a.DB.Stamp(a.ctx)
 	a.must(err)
 	b.dirty <- struct{}{} // as its timer does
 	for commit, err := range a.DB.Watch(a.ctx, client.WatchOptions{After: now}) {

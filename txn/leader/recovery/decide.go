@@ -3,6 +3,7 @@ package recovery
 import (
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/leader/times"
 	"github.com/anodekv/anode/txn/participant"
 	"github.com/anodekv/anode/txn/twopc"
 )
@@ -67,7 +68,22 @@ func (r *Recovery) decidePrepared(now wire.Time, q *inquiry, vote *participant.R
 }
 
 func (r *Recovery) settle(q *inquiry, outcome *twopc.Settle) {
+	if outcome.Frozen && !outcome.Commit {
+		r.skipLostVotes(q.id)
+	}
 	r.conclude(q, wire.KindSettle, twopc.SettleBody.Append(nil, outcome))
+}
+
+// skipLostVotes moves the clock past the commit timestamp that a transaction would have had. Its
+// caller may have got that as the version of its writes, from a vote that another shard has lost.
+// No later value of those keys may get the same one.
+func (r *Recovery) skipLostVotes(id txn.ID) {
+	state := r.shard.State
+	vote, _ := state.Find(id)
+	steady, shift := state.Steady()
+	if to := min(vote.Time+times.LostSpan, state.Reach(steady+shift)-1); to > state.Clock() {
+		r.duties.Propose(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{To: to}))
+	}
 }
 
 // decideCommitted forgets a commit when all participants have applied it. StatusNone and StatusLost

@@ -44,6 +44,11 @@ const (
 	// LeastStep is the smallest jump of the shard's wall clocks that counts as a step. Delayed
 	// messages cause smaller ones.
 	LeastStep = MaxAhead
+	// LostSpan is how far a shard's clock skips after a loss of data, past timestamps that lost
+	// values may have had as their versions. A clock that only counts needs 500 million commands
+	// for that. It is below MaxAhead, so it makes no clock count as ahead, and after most outages
+	// the wall clocks are further anyway.
+	LostSpan = MaxAhead / 2
 	// FreshWithin is how old an entry may be to tell a follower the present time.
 	FreshWithin = wire.Duration(LeastStep / 2)
 	// AdvanceInterval is how often a leader writes an entry that moves the clock, while reads wait

@@ -1,8 +1,8 @@
 // Package watches keeps the requests for changes that wait at the leader of a shard.
 //
-// A client asks for the changes after a stamp. The leader reports them up to the shard's
-// resolved timestamp. If there are none, it keeps the request for a while. It knows nothing about a
-// watch between two requests. Like reads of the past, watches need a read-index round only for
+// A client asks for the changes after a stamp. The leader reports them up to the resolved timestamp
+// of the selected keys. If there are none, it keeps the request for a while. It knows nothing about
+// a watch between two requests. Like reads of the past, watches need a read-index round only for
 // permissions.
 package watches
 
@@ -12,10 +12,10 @@ import (
 
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/changelog"
 	"github.com/anodekv/anode/txn/leader/duty"
 	"github.com/anodekv/anode/txn/leader/times"
 	"github.com/anodekv/anode/txn/participant"
-	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
@@ -35,6 +35,8 @@ type Watch struct {
 	From  wire.Caller
 	Since wire.Time
 	empty txn.Stamp // there are no selected changes up to here
+	// searched is how far the history has no selected change, with whatever time.
+	searched changelog.Cursor
 	// Answer is the size of the answer that did not fit, or 0.
 	Answer int
 }
@@ -59,10 +61,8 @@ type Set struct {
 	lookedAt       wire.Op
 	LookAfter, due wire.Time
 	// durable is the result of [duty.NotDurable.DurableThrough] when the last pass began.
-	durable txn.Timestamp
-	// resolved is the resolved timestamp after the op resolvedAt.
-	resolved   txn.Timestamp
-	resolvedAt wire.Op
+	durable  txn.Timestamp
+	resolver resolver
 	// need is the latest time that a request has needed. It is not 0 after the first request.
 	need      txn.Timestamp
 	advanceAt wire.Time
@@ -125,7 +125,15 @@ func (w *Watch) due(now wire.Time) wire.Time {
 func (s *Set) Read(now wire.Time, wall txn.Timestamp, w *Watch) (reply txn.WatchReply, send bool, bad *txn.Refusal) {
 	s.skipForeignPast(w)
 	history, last := s.shard.State.History(), s.shard.State.Ownership().ValidThrough(w.Ownership)
-	reply, ok := history.Read(&w.WatchRequest, w.empty, min(s.resolvedTime(), last))
+	quiet := history.Quiet(&w.WatchRequest, &w.searched)
+	if quiet && w.Need == 0 && last == twopc.Never && !w.Late(now) && !history.Outruns(w.After) {
+		return reply, false, nil // so an idle watch looks at no locks while it waits
+	}
+	settled := min(s.resolvedTime(w), last)
+	if quiet && w.empty.Before(txn.EndOf(settled)) {
+		w.empty = txn.EndOf(settled)
+	}
+	reply, ok := history.Read(&w.WatchRequest, w.empty, settled)
 	if !ok {
 		return reply, false, &txn.Refusal{Reason: txn.ReasonTooOld, Detail: fmt.Sprintf(
 			"the shard has only the changes of the last %.1f s", float64(max(wall, s.shard.State.Clock())-history.Forgotten())/1e9)}
@@ -140,12 +148,20 @@ func (s *Set) Read(now wire.Time, wall txn.Timestamp, w *Watch) (reply txn.Watch
 	return reply, true, nil
 }
 
-// resolvedTime returns the shard's resolved timestamp. It is before all that is not durable.
-func (s *Set) resolvedTime() txn.Timestamp {
-	if op := s.shard.State.Applied(); s.resolvedAt != op {
-		s.resolved, s.resolvedAt = s.shard.State.Resolved(), op
-	}
-	return min(s.resolved, s.shard.NotDurable.DurableThrough())
+// resolvedTime returns the resolved timestamp of a watch. It is before all that is not durable.
+func (s *Set) resolvedTime(w *Watch) txn.Timestamp {
+	return min(s.Resolve(w).Time, s.shard.NotDurable.DurableThrough())
+}
+
+// Resolve returns how far the locks of its keys let a watch go.
+func (s *Set) Resolve(w *Watch) participant.Resolution {
+	return s.resolver.resolve(participant.Locks{Reader: s.shard.State}, &w.Select)
+}
+
+// Waits reports whether a request is the copy of one that waits.
+func (s *Set) Waits(w *Watch) bool {
+	old := s.byID[w.id()]
+	return old != nil && old.Nonce == w.Nonce
 }
 
 // Advance moves the clock for the requests that need it.
@@ -225,7 +241,7 @@ func (w *Watch) FirstTime() txn.Timestamp {
 // it needs the history of a new owner only from the move on.
 func (s *Set) skipForeignPast(w *Watch) {
 	o, end := s.shard.State.Ownership(), txn.EndOf(s.shard.State.History().Forgotten())
-	if o.Version != 0 && w.After.Before(end) && w.empty.Before(end) && o.Lacked(slots.OfPrefix(w.Select.Prefix), w.FirstTime(), end.Time) {
+	if o.Version != 0 && w.After.Before(end) && w.empty.Before(end) && o.Lacked(w.Select.Slots(), w.FirstTime(), end.Time) {
 		w.empty = end
 	}
 }
