@@ -71,7 +71,7 @@ func (c *Coordinator) onAwaited(now wire.Time, p *participant) {
 		copy(p.shard.awaited[1:], p.shard.awaited[:])
 		p.shard.awaited[0] = p.written
 	}
-	c.hurry(p.transaction)
+	c.hurry(now, p.transaction)
 	if p.transaction.stage == stageCommitting && p.request == nil {
 		c.sendDelayed(now, p.shard)
 	}

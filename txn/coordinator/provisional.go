@@ -3,6 +3,7 @@ package coordinator
 import (
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/coordinator/times"
 	"github.com/anodekv/anode/txn/turn"
 )
 
@@ -85,7 +86,7 @@ func (c *Coordinator) reportVoted(now wire.Time, t *transaction) {
 // hurry handles the report that a request waits for the locks of a transaction at one participant.
 // They are released only when the votes of all participants are on disk, so the others must not
 // delay their writes either. One that has not voted may wait for that very request.
-func (c *Coordinator) hurry(t *transaction) {
+func (c *Coordinator) hurry(now wire.Time, t *transaction) {
 	if t.hurried || t.stage != stageVoting {
 		return
 	}
@@ -94,8 +95,18 @@ func (c *Coordinator) hurry(t *transaction) {
 		if p := &t.participants[i]; p.provisional {
 			c.hurryAt(p)
 		} else if p.request != nil && p.vote == voteNone && !p.awaited {
-			c.sender.Tell(&p.request.Request, wire.KindRead, txn.ReadRequestBody.Append(nil, &txn.ReadRequest{Purpose: turn.Awaited, Turn: t.seq}))
+			c.endLockWait(now, p)
 		}
+	}
+}
+
+// endLockWait tells a participant that its Prepare should not wait for locks any more. If it has
+// waited, its copies have become rare, and would show only late that the shard's log stands still.
+func (c *Coordinator) endLockWait(now wire.Time, p *participant) {
+	req := &p.request.Request
+	c.sender.Tell(req, wire.KindRead, txn.ReadRequestBody.Append(nil, &txn.ReadRequest{Purpose: turn.Awaited, Turn: p.transaction.seq}))
+	if req.Cause.Reason == txn.ReasonLocked {
+		c.sender.Postpone(now, req, times.Retry)
 	}
 }
 

@@ -334,6 +334,19 @@ var promptWithdrawals = []withdrawScenario{
 		s.want(!s.locks(shardA), "the key stays locked")
 		s.ends(ResultConflict)
 	}},
+	{"a wait for a lock does not delay that", "lock-wait-hides-outage", func(s *story) {
+		holderIsStuck := func(m message) bool { return m.touches(shardC) || withoutInquiries(m) || m.withdraws() && m.from == outsider }
+		s.write(outsider, "first", shardB, shardC)
+		s.delay(holderIsStuck)
+		s.write(outsider, "k", shardB, shardC)
+		s.begin(shardA, shardB)
+		s.pass(soon)
+		s.want(s.locks(shardA) && !s.locks(shardB), "the Prepare does not wait at B")
+		s.delay(func(m message) bool { return holderIsStuck(m) || m.from == shardB })
+		s.await(shardA)
+		s.pass(soon)
+		s.want(!s.locks(shardA), "the key stays locked")
+	}},
 	{"or if a shard answers only other requests", "other-answers-excuse", func(s *story) {
 		s.delay(func(m message) bool {
 			return m.to == shardB && m.kind == wire.KindPrepare || withoutInquiries(m)
