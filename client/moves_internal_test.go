@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
+	"github.com/anodekv/anode/txn/turn"
 	"github.com/anodekv/anode/txn/watch"
 )
 
@@ -31,6 +33,30 @@ func MisreadStamp() string {
 
 func TestStampsOfAddedShards(t *testing.T) {
 	if wrong := MisreadStamp(); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+// MisjudgedLockedScan returns what is wrong, or "". Only shard 0 knows the timestamp of a locked
+// snapshot, so a scan of all shards must read the present.
+func MisjudgedLockedScan() string {
+	released := slots.Entries{{Version: 3, Changed: 100, Slots: slots.All().Minus(slots.OfKey([]byte("moves")))}}
+	for name, l := range map[string]*slots.Layout{
+		"at rest":       slots.NewLayout(topology.NewMap(2), 2, nil),
+		"during a move": slots.NewLayout(topology.NewMap(1), 2, released),
+	} {
+		n, b := contention{held: true, turn: &ownTurn{layout: l}}, buffer{readTime: readTime{at: 7}}
+		n.turn.addAt(0, turn.Key([]byte("stays")), true, false)
+		cur := cursor{slots: slots.All(), request: txn.ScanRequest{Time: b.at}}
+		if err := n.beforeScan(context.Background(), &b, &cur); err != nil || b.at != 0 || cur.request.Time != 0 {
+			return fmt.Sprintf("%s, the scan reads at %d: %v", name, cur.request.Time, err)
+		}
+	}
+	return ""
+}
+
+func TestAScanOfFurtherShardsLeavesTheLockedSnapshot(t *testing.T) {
+	if wrong := MisjudgedLockedScan(); wrong != "" {
 		t.Error(wrong)
 	}
 }
