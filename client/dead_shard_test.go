@@ -209,11 +209,17 @@ var paymentScenarios = []struct {
 	{"nor do those that wait for its turn", "turn-outlasts-withdrawal", besideFees(byReading(), byReading(), true, 8)},
 	{"nor do pipelined ones", "", besideFees(byReading(client.Pipelined()), byReading(client.Pipelined()), true, 8)},
 	{"nor do those that read the dead shard in their turns", "turn-outlasts-read", besideFees(byReading(), byReadingBoth, true, 8)},
-	{"a call at a key that stays locked waits, and names the dead shard", "stranded-commit-fails stranded-commit-waits-at-leader", func(p *payments) error {
+	{"a call at a key that stays locked waits, and names the dead shard", "stranded-commit-fails stranded-commit-waits-at-leader requirement-is-outdated", func(p *payments) error {
 		key := p.strand()
 		for name, call := range map[string]func(context.Context) error{
 			"Get": func(ctx context.Context) error { return second(p.db.Get(ctx, key)) },
 			"Put": func(ctx context.Context) error { return p.db.Put(ctx, key, nil) },
+			"Require": func(ctx context.Context) error {
+				return p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+					_, err := tx.GetAll(ctx, p.fee)
+					return cmp.Or(err, tx.Require(ctx, key, 0))
+				})
+			},
 			"Commit": func(ctx context.Context) error {
 				tx := p.db.Begin()
 				return cmp.Or(tx.Put(ctx, key, nil), tx.Put(ctx, p.fee, nil), tx.Commit(ctx))

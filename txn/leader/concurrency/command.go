@@ -45,6 +45,13 @@ type Command struct {
 
 func (c *Command) locks() bool { return c.Kind == wire.KindPrepare && !c.Last }
 
+// readSet returns the reads that a writer makes outdated, so that the transaction must run again.
+// Its requirements are not among them, because it would send the same ones.
+func (c *Command) readSet() *txn.Work {
+	reads := slices.DeleteFunc(slices.Clone(c.Work.Reads), func(r txn.Read) bool { return r.IsRequirement() })
+	return &txn.Work{Reads: reads, Ranges: c.Work.Ranges}
+}
+
 // Verdict says what becomes of a command.
 type Verdict uint8
 
@@ -84,7 +91,7 @@ func (m *Manager) Sequence(now wire.Time, c *Command) (Verdict, []byte) {
 	case m.mayWait(now, c, key) && !m.overtaken(c, key):
 		return Wait, key
 	default: // the log votes it down
-		_, outdated := m.blocker(c, &txn.Work{Reads: c.Work.Reads, Ranges: c.Work.Ranges})
+		_, outdated := m.blocker(c, c.readSet())
 		c.doomed, c.Blocked = true, !outdated
 	}
 	return Go, nil
@@ -140,7 +147,7 @@ func (c *Command) ignores(p *Turn) bool {
 // The same goes for a reservation here, behind which the turn's own blocker may wait. And each open
 // transaction holds back the low-water mark of its client.
 func (m *Manager) yield(now wire.Time, c *Command, p *Turn) Verdict {
-	_, outdated := p.Outdates(c.Work)
+	_, outdated := p.Outdates(c.readSet())
 	if p.Pipelined { // the next turn begins before this one ends
 		c.Until = now
 	}
