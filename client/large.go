@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"maps"
 	"math"
@@ -198,4 +199,20 @@ func (o *ownTurn) addRelated(b *buffer, related func(key string) string) {
 	for _, prefix := range slices.Sorted(maps.Keys(prefixes)) {
 		o.addRange(slots.OfPrefix([]byte(prefix)), turn.Prefix([]byte(prefix)), false)
 	}
+}
+
+func (t linkedTxn) Stored(key string) (value []byte, origin private.Origin) {
+	e := t.find(key)
+	// The position in an answer about the past says nothing.
+	if !t.readOnly || t.contention.held || t.at != 0 || e == nil || !e.found {
+		return nil, origin
+	}
+	shard, owned := e.layout.Of([]byte(key))
+	if !owned {
+		return nil, origin
+	}
+	binary.BigEndian.PutUint32(origin[:], uint32(shard))
+	binary.BigEndian.PutUint64(origin[4:], uint64(e.at.Op))
+	binary.BigEndian.PutUint32(origin[12:], e.at.Index)
+	return e.value, origin
 }

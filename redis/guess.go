@@ -10,9 +10,6 @@ import (
 	"github.com/anodekv/anode/redis/internal/command"
 )
 
-// hintShare says how much memory the hints for scripts may take, as a part of the budget's size.
-const hintShare = 32
-
 // guessShare is the part of its time in which a transaction guesses. A wrong guess costs its turn.
 const guessShare = 50
 

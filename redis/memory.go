@@ -13,6 +13,9 @@ const (
 	defaultBudget = 1 << 30
 	// minBudget leaves room for a command with the largest value.
 	minBudget = 32 << 20
+	// Beside the budget, the hints for scripts and the kept replies each take one of cacheShare
+	// parts of its size.
+	cacheShare = 32
 	// connBytes is about the memory of an idle connection, with its stack and with what its
 	// accounts round down.
 	connBytes = 32 << 10

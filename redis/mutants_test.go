@@ -68,6 +68,9 @@ func TestMutants(t *testing.T) {
 	catch(t, "redis-watch-keeps-versions", endWatches)
 	catch(t, "redis-read-ahead-abandons", readAheadWithoutRoom)
 	catch(t, "redis-sizes-share-a-batch", smallBesideBulky)
+	for name, play := range replyScenarios {
+		catch(t, name, func(t testing.TB) { playReplies(t, play) })
+	}
 	for name, play := range loginScenarios {
 		catch(t, name, func(t testing.TB) { play(startWithUsers(t, twoPasswords)) })
 	}

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -278,6 +279,16 @@ var permissionScenarios = map[string]permissionScenario{
 		ann.do("DEL w/h", "1")
 		root.do("HGET x/h card", "4711", "RENAME x/h w/h", "OK")
 		ann.do("RENAME w/h w/g", "OK", "HGET w/g card", "4711")
+	},
+	"redis-reply-skips-owner": func(s *usersServer, root, ann *testClient) {
+		root.do("HSET w/h card 4711", "1")
+		stored, err := s.db.Get(s.ctx, "w/h")
+		root.do("RENAME w/h x/h", "OK")
+		if err = cmp.Or(err, s.db.Put(s.ctx, "w/h", stored)); err != nil {
+			s.t.Fatal(err)
+		}
+		root.do("HGET w/h card", "4711")
+		ann.do("HGET w/h card", noRead+"w/h' key: it refers to the elements of another key...")
 	},
 	"redis-rename-adopts-root": func(s *usersServer, root, ann *testClient) {
 		forge(s, root)

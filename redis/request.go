@@ -86,7 +86,8 @@ type request struct {
 	mark   int     // the length of w before the transaction
 	err    error   // of the transaction
 
-	journal *journal // of the transaction, or nil
+	journal  *journal        // of the transaction, or nil
+	computed []command.Reply // in this attempt
 
 	replies *budget.Account // counts w, or is nil
 	// memory belongs to the transaction, if this is its first request.
@@ -213,6 +214,10 @@ func (s *server) transact(ctx context.Context, requests []*request, mayQueue boo
 	journal.finish(requests, err)
 	if err == nil {
 		unread.steps.Reply(unread.tx)
+		for _, r := range requests {
+			s.store.Replies.Keep(r.computed)
+			r.computed = nil
+		}
 		return nil
 	}
 	takeBack(requests)
@@ -279,7 +284,7 @@ func (s *server) prefetch(ctx context.Context, tx *client.Txn, requests []*reque
 
 func takeBack(requests []*request) {
 	for _, r := range requests {
-		r.w.Buf = r.w.Buf[:r.mark]
+		r.w.Buf, r.computed = r.w.Buf[:r.mark], nil
 	}
 }
 
@@ -324,7 +329,11 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request, unread *un
 		switch {
 		case isStep:
 		case cl.data != nil:
+			begin := len(r.w.Buf)
 			_, err = s.store.Run(ctx, tx, r.user, cl.db, cl.data, cl.args, r.w)
+			if err == nil {
+				r.computed = s.store.Replies.Note(r.computed, tx, cl.db, cl.data, cl.args, r.w, begin)
+			}
 		case cl.eval != nil:
 			err = s.evaluate(ctx, tx, r.user, cl.eval, cl.args, cl.keys, r.w)
 		case cl.usesData():

@@ -193,7 +193,8 @@ func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config
 	s.cutOffAfter = max(cfg.Timeout, defaultTimeout)
 	s.audit, s.authTimeout = audit.New(cfg.Log), authTimeout
 	s.denials.Log = s.audit
-	s.hints = command.NewHints(memory.Limit() / hintShare)
+	s.hints = command.NewHints(memory.Limit() / cacheShare)
+	s.store.Replies = command.NewReplies(memory.Limit() / cacheShare)
 	s.demands.hasPassword, s.demands.log = cfg.Password != "", cfg.Log
 	s.demands.required.Store(private.Client(db).RequiresEncryption())
 	s.users.init(db)

@@ -47,9 +47,16 @@ type Large interface {
 	Held() bool
 	// Uncommitted reports whether the attempt has read a value that was only announced.
 	Uncommitted() bool
+	// Stored returns a value that a View has read in the present, with its origin. In any other case
+	// the value is nil.
+	Stored(key string) ([]byte, Origin)
 	// WrittenTTL returns the time to live that the transaction has given to a known key, or 0.
 	WrittenTTL(key string) time.Duration
 }
+
+// Origin names one write of a key by its shard and its place in that shard's log. Unlike a version
+// it comes with each read, and changes when the key moves.
+type Origin [4 + 8 + 4]byte
 
 // Assumptions let a transaction go on with assumed values, and read the keys later, all in one
 // round trip. A nil value means that the key does not exist.

@@ -121,14 +121,14 @@ func (c *call) execute(cmd *Command) (err error) {
 		fail(ArityError(c.name))
 	}
 	if c.rehearsal != nil {
-		cmd.run(c)
+		cmd.runOrRepeat(c)
 		return nil
 	}
 	if cmd.Flags&Write != 0 {
 		c.effects = effectsOf(c.ctx)
 	}
 	c.countsLookups = cmd.Flags&Write == 0
-	cmd.run(c)
+	cmd.runOrRepeat(c)
 	c.completeEvents()
 	for i := range c.writes {
 		check(c.writes[i].apply(c.ctx, c.tx))

@@ -6,7 +6,7 @@ import (
 )
 
 func TestHintsKeepTheLatestValuesWithinTheirLimit(t *testing.T) {
-	h := NewHints(100 * hintBytes)
+	h := NewHints(100 * entryBytes)
 	for i := range 1000 {
 		h.set(fmt.Sprint(i), []byte("v"))
 		h.set("busy", []byte("v"))

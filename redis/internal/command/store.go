@@ -16,6 +16,9 @@ import (
 type Store struct {
 	// Budget bounds what commands hold while they run, unless it is nil. Set it before the first.
 	Budget *budget.Budget
+	// Replies answer commands whose collection has not changed, unless it is nil. Set it before the
+	// first.
+	Replies *Replies
 
 	db      *client.Client
 	cursors *cursors

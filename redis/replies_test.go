@@ -1,0 +1,70 @@
+package redis
+
+import "testing"
+
+// readsOf returns how many calls of the SDK a dialogue takes.
+func (s *testServer) readsOf(c *testClient, dialogue ...string) uint64 {
+	before := s.db.Stats().Operations
+	c.do(dialogue...)
+	return s.db.Stats().Operations - before
+}
+
+func TestAReadOfAnUnchangedCollectionTakesOneRoundTrip(t *testing.T) {
+	s := start(t, Config{})
+	c := s.dial()
+	c.do("HSET h a 1", "1", "SADD s a", "1", "RPUSH l a b", "2", "ZADD z 1 a 2 b", "2", "XADD x 1 a b", "1-0")
+	for command, reply := range map[string]string{
+		"HGET h a": "1", "HGET h b": "nil", "HGETALL h": "[a 1]", "SISMEMBER s a": "1", "SMEMBERS s": "[a]", "LRANGE l 0 -1": "[a b]",
+		"ZRANK z b": "1", "ZRANGE z 0 -1 WITHSCORES": "[a 1 b 2]", "XRANGE x - +": "[[1-0 [a b]]]",
+	} {
+		if first, again := s.readsOf(c, command, reply), s.readsOf(c, command, reply); first < 2 || again != 1 {
+			t.Errorf("%s: %d round trips, and then %d", command, first, again)
+		}
+	}
+}
+
+// replyScenarios are by the names of their mutants. The hash h has the field a with the value 1,
+// and the server of c has kept that reply. other is at another server.
+var replyScenarios = map[string]func(s *testServer, c, other *testClient){
+	"reply-outlives-root": func(_ *testServer, c, other *testClient) {
+		other.do("HSET h a 2", "0") // the root gets the same bytes
+		c.do("HGET h a", "2", "HGET h a", "2")
+		other.do("DEL h", "1")
+		c.do("HGET h a", "nil")
+		other.do("SET h a", "OK")
+		c.do("HGET h a", "WRONGTYPE...")
+	},
+	"reply-ignores-own-write": func(_ *testServer, c, _ *testClient) {
+		c.do("MULTI", "OK", "HGET h a", "QUEUED", "HSET h a 2", "QUEUED", "HGET h a", "QUEUED", "EXEC", "[1 0 2]")
+	},
+	"reply-of-renamed-kept": func(s *testServer, c, _ *testClient) {
+		c.do("RENAME h g", "OK", "HGET g a", "1")
+		if s.readsOf(c, "HGET g a", "1") == 1 {
+			c.t.Fatal("the elements are not read again")
+		}
+	},
+	"reply-ignores-protocol": func(_ *testServer, c, _ *testClient) {
+		c.do("HGETALL h", "[a 1]")
+		c.ask("HELLO 3")
+		c.send("HGETALL h")
+		if kind, _ := c.r.Peek(1); string(kind) != "%" {
+			c.t.Fatalf("the reply begins with %q", kind)
+		}
+	},
+	"reply-joins-arguments": func(_ *testServer, c, _ *testClient) {
+		c.do("HSET h ab 2", "1", "HMGET h ab", "[2]", "HMGET h a b", "[1 nil]")
+	},
+}
+
+func playReplies(t testing.TB, play func(s *testServer, c, other *testClient)) {
+	s := start(t, Config{})
+	c := s.dial()
+	c.do("HSET h a 1", "1", "HGET h a", "1")
+	play(s, c, startAt(t, s.cluster, Config{}).dial())
+}
+
+func TestKeptReplies(t *testing.T) {
+	for name, play := range replyScenarios {
+		t.Run(name, func(t *testing.T) { playReplies(t, play) })
+	}
+}
