@@ -33,7 +33,9 @@ type batch struct {
 	// after has the batches to wait for. Invariant: their numbers are lower, so there is no cycle.
 	after  []*batch
 	closed bool // no further request may join
-	done   chan struct{}
+	// unanswered is set before done if the requests must run again, in the batches of their keys.
+	unanswered bool
+	done       chan struct{}
 }
 
 // batches has the newest unfinished batch of each key, and of each shard and access.
@@ -50,7 +52,8 @@ type access uint8
 
 const (
 	readsKeys     access = 1 << iota // and nothing else, in one round trip
-	readsElements                    // in several round trips
+	readsFew                         // elements of one collection, in several round trips
+	readsElements                    // any number of them
 	writesBlindly
 	updates
 )
@@ -59,6 +62,9 @@ type shardAccess struct {
 	shard uint32
 	how   access
 	bulky bool
+	// collection is the key of a batch that reads few elements. Other collections would add their
+	// conflicts.
+	collection string
 }
 
 func (bs *batches) init() {
@@ -91,6 +97,8 @@ func (cl *call) access() access {
 	switch cl.data.Name {
 	case "get", "mget", "exists", "strlen", "type", "ttl", "pttl", "hlen", "llen", "scard", "zcard", "xlen":
 		return readsKeys
+	case "hget", "hmget", "hexists", "hstrlen", "sismember", "smismember", "lindex", "zscore", "zmscore", "zrank", "zrevrank", "zcount":
+		return readsFew
 	}
 	return readsElements
 }
@@ -115,7 +123,7 @@ func (s *server) submit(requests []request, keys []string) {
 	how := accessOf(requests)
 	shard, oneShard := s.shardOf(keys)
 	// Such requests cannot conflict, so those of a whole shard can share a transaction.
-	if oneShard && (how == readsKeys || how == writesBlindly) && s.submitByShard(shardAccess{shard, how, bulky}, requests, keys) {
+	if oneShard && (how == readsKeys || how == writesBlindly) && s.submitByShard(shardAccess{shard, how, bulky, ""}, requests, keys) {
 		return
 	}
 	writes := how&(writesBlindly|updates) != 0
@@ -133,7 +141,17 @@ func (s *server) submit(requests []request, keys []string) {
 		}
 	}
 	// Other reads take turns with writers only after a conflict.
-	if writes || !s.tryRead(requests) {
+	var answered bool
+	switch {
+	case writes:
+	case how == readsFew && len(keys) == 1:
+		answered = s.submitByShard(shardAccess{shard, how, bulky, keys[0]}, requests, keys)
+	default:
+		var alone batch
+		alone.add(requests)
+		answered = s.tryRead(alone.requests)
+	}
+	if !answered {
 		s.submitByKeys(requests, keys)
 	}
 }
@@ -147,17 +165,16 @@ func (s *server) shardOf(keys []string) (shard uint32, ok bool) {
 	return shard, !slices.ContainsFunc(keys[1:], func(key string) bool { return s.ownerOf(key) != shard })
 }
 
-// tryRead runs requests that only read outside a batch. It reports whether it has answered them.
-func (s *server) tryRead(requests []request) bool {
+// tryRead runs requests that only read, without waiting for the writers of their keys. It reports
+// whether it has answered them.
+func (s *server) tryRead(requests []*request) bool {
 	ctx, cancel := context.WithTimeout(s.ctx, s.Timeout)
 	defer cancel()
-	var b batch
-	b.add(requests)
-	err := s.transact(ctx, b.requests, true)
+	err := s.transact(ctx, requests, true)
 	if !answersRead(ctx, err) {
 		return false
 	}
-	s.failOrRepeat(b.requests, err)
+	s.failOrRepeat(requests, err)
 	return true
 }
 
@@ -168,7 +185,7 @@ func answersRead(ctx context.Context, err error) bool {
 }
 
 // submitByShard runs requests in a batch of their shard. It returns false for writes that would
-// make the batch of one of their keys fail.
+// make the batch of one of their keys fail, and for reads of a collection that have met a conflict.
 func (s *server) submitByShard(at shardAccess, requests []request, keys []string) bool {
 	bs := &s.batches
 	bs.mu.Lock()
@@ -181,7 +198,7 @@ func (s *server) submitByShard(at shardAccess, requests []request, keys []string
 	if b == last {
 		bs.mu.Unlock()
 		<-b.done
-		return true
+		return !b.unanswered
 	}
 	b.waitFor(last)
 	bs.byShard[at] = b
@@ -189,14 +206,18 @@ func (s *server) submitByShard(at shardAccess, requests []request, keys []string
 
 	runtime.Gosched() // lets the other connections that are ready join
 	bs.close(b, shardWait)
-	s.runRequests(b.requests)
+	if at.how == readsFew {
+		b.unanswered = !s.tryRead(b.requests)
+	} else {
+		s.runRequests(b.requests)
+	}
 	bs.mu.Lock()
 	if bs.byShard[at] == b {
 		delete(bs.byShard, at)
 	}
 	bs.mu.Unlock()
 	close(b.done)
-	return true
+	return !b.unanswered
 }
 
 // submitByKeys runs requests after those that have a key in common with them. Then it serves the

@@ -68,6 +68,7 @@ func TestMutants(t *testing.T) {
 	catch(t, "redis-watch-keeps-versions", endWatches)
 	catch(t, "redis-read-ahead-abandons", readAheadWithoutRoom)
 	catch(t, "redis-sizes-share-a-batch", smallBesideBulky)
+	catch(t, "redis-joined-read-unanswered", readTogether)
 	for name, play := range replyScenarios {
 		catch(t, name, func(t testing.TB) { playReplies(t, play) })
 	}

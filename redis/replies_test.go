@@ -1,6 +1,9 @@
 package redis
 
-import "testing"
+import (
+	"context"
+	"testing"
+)
 
 // readsOf returns how many calls of the SDK a dialogue takes.
 func (s *testServer) readsOf(c *testClient, dialogue ...string) uint64 {
@@ -68,3 +71,38 @@ func TestKeptReplies(t *testing.T) {
 		t.Run(name, func(t *testing.T) { playReplies(t, play) })
 	}
 }
+
+// readTogether lets two connections read fields of one hash while the batch before theirs is open.
+// Another server changes the hash in the middle of their transaction.
+func readTogether(t testing.TB) {
+	s := start(t, Config{})
+	first, second, other := s.dial(), s.dial(), startAt(t, s.cluster, Config{}).dial()
+	other.do("HSET h a 1 b 1", "2")
+	conflict := &hook{"get", func(ctx context.Context) context.Context {
+		other.do("HSET h a 2 b 2", "0")
+		return ctx
+	}}
+	s.hook.Store(&hook{"get", func(ctx context.Context) context.Context { // the read of the root
+		s.hook.Store(conflict)
+		return ctx
+	}})
+	open := &batch{done: make(chan struct{})}
+	s.batches.byShard[shardAccess{s.ownerOf("h"), readsFew, false, "h"}] = open
+	first.send("HGET h a")
+	second.send("HGET h b")
+	s.await("both reads", func() bool {
+		s.batches.mu.Lock()
+		defer s.batches.mu.Unlock()
+		open.closed = len(open.requests) == 2
+		return open.closed
+	})
+	open.unanswered = !s.tryRead(open.requests)
+	close(open.done)
+	first.expect("2")
+	second.expect("2")
+	if !open.unanswered {
+		t.Fatal("the reads have met no conflict")
+	}
+}
+
+func TestReadsOfACollectionShareATransaction(t *testing.T) { readTogether(t) }

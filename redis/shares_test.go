@@ -72,7 +72,7 @@ func smallBesideBulky(t testing.TB) {
 	open := &batch{done: make(chan struct{})}
 	defer close(open.done)
 	s.batches.mu.Lock()
-	s.batches.byShard[shardAccess{0, writesBlindly, true}] = open
+	s.batches.byShard[shardAccess{0, writesBlindly, true, ""}] = open
 	s.batches.mu.Unlock()
 	s.dial().send("SET " + s.keyAt(0) + " " + strings.Repeat("v", bulkyBytes))
 	s.await("the large write", func() bool {

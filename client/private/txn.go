@@ -47,8 +47,8 @@ type Large interface {
 	Held() bool
 	// Uncommitted reports whether the attempt has read a value that was only announced.
 	Uncommitted() bool
-	// Stored returns a value that a View has read in the present, with its origin. In any other case
-	// the value is nil.
+	// Stored returns a value that a View has read in the present, with its origin. In any other
+	// case the value is nil.
 	Stored(key string) ([]byte, Origin)
 	// WrittenTTL returns the time to live that the transaction has given to a known key, or 0.
 	WrittenTTL(key string) time.Duration
