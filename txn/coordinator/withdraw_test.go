@@ -335,7 +335,9 @@ var promptWithdrawals = []withdrawScenario{
 		s.ends(ResultConflict)
 	}},
 	{"a wait for a lock does not delay that", "lock-wait-hides-outage", func(s *story) {
-		holderIsStuck := func(m message) bool { return m.touches(shardC) || withoutInquiries(m) || m.withdraws() && m.from == outsider }
+		holderIsStuck := func(m message) bool {
+			return m.touches(shardC) || withoutInquiries(m) || m.withdraws() && m.from == outsider
+		}
 		s.write(outsider, "first", shardB, shardC)
 		s.delay(holderIsStuck)
 		s.write(outsider, "k", shardB, shardC)
