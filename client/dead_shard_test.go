@@ -215,10 +215,7 @@ var paymentScenarios = []struct {
 			"Get": func(ctx context.Context) error { return second(p.db.Get(ctx, key)) },
 			"Put": func(ctx context.Context) error { return p.db.Put(ctx, key, nil) },
 			"Require": func(ctx context.Context) error {
-				return p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
-					_, err := tx.GetAll(ctx, p.fee)
-					return cmp.Or(err, tx.Require(ctx, key, 0))
-				})
+				return p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error { return tx.Require(ctx, key, 0) })
 			},
 			"Commit": func(ctx context.Context) error {
 				tx := p.db.Begin()

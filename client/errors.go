@@ -203,7 +203,7 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 		return e
 	}
 	e := newError(op, key, cmp.Or(resultKinds[done.Result], contextKind(ctxErr)), nil)
-	e.Txn, e.Context = done.ID, ctxErr
+	e.Txn = done.ID
 	switch done.Result {
 	case coordinator.ResultRejected:
 		e.Kind = cmp.Or(rejectionKinds[done.Cause.Reason], ErrUnavailable)
@@ -226,6 +226,7 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 	if reason := done.Cause.Reason; done.Blocked && (reason == txn.ReasonLocked || reason == txn.ReasonStranded) {
 		e.Cause = fmt.Errorf("%w: %w", errBlocked, Obstacle{done.Cause})
 	}
+	e.endedBy(ctxErr)
 	if done.Result == coordinator.ResultCancelled && done.Cause.Reason == txn.ReasonQueued && ctxErr != nil {
 		e.Kind = ErrConflict
 	}
@@ -260,3 +261,12 @@ var (
 		txn.ReasonDenied:      ErrDenied,
 	}
 )
+
+// endedBy records the error of the call's context, which may be nil. A commit that has only waited
+// for a lock then ends as a read of that key does: nobody has changed its keys.
+func (e *Error) endedBy(ctxErr error) {
+	e.Context = ctxErr
+	if _, waited := errors.AsType[Obstacle](e.Cause); ctxErr != nil && waited && errors.Is(e.Cause, errBlocked) {
+		e.Kind = contextKind(ctxErr)
+	}
+}
