@@ -213,6 +213,7 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 		node.news(s.shard).Configure(&cfg)
 		leading.Replicas = func(g wire.ShardID) int { return node.view.Topology.Replicas(topology.ID(g)) }
 		leading.Metadata, leading.Publish = func() *metadata.Metadata { return node.stored }, node.update
+		leading.HeardOfPlan = func() bool { return node.core.SlotsPlanned() }
 	} else if s.c.plan.async() { // a cold start counts on the ownership, which only such a leader confirms
 		fixed := metadata.New(&s.c.topology)
 		leading.Metadata, leading.Publish = func() *metadata.Metadata { return &fixed }, func(func(*metadata.Metadata) bool) {}

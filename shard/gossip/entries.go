@@ -111,6 +111,10 @@ func (c *Core) Agrees() bool {
 	return c.view.Digest == c.digest
 }
 
+// SlotsPlanned is [metadata.Metadata.SlotsPlanned] for all entries, also those that are not in the
+// view yet.
+func (c *Core) SlotsPlanned() bool { return c.known.SlotsPlanned }
+
 // MayHaveServed reports whether a shard with some members must not form by itself. It goes by the
 // data directories with which they have last answered.
 func (c *Core) MayHaveServed(id wire.ShardID, members []string) bool {

@@ -85,6 +85,7 @@ func query[T any](f *entries, fn func(*gossip.Core) T) (result T) {
 
 func (f *entries) peers() []gossip.Peer      { return query(f, (*gossip.Core).Peers) }
 func (f *entries) silent() []string          { return query(f, (*gossip.Core).Silent) }
+func (f *entries) slotsPlanned() bool        { return query(f, (*gossip.Core).SlotsPlanned) }
 func (f *entries) standing() gossip.Standing { return query(f, (*gossip.Core).Standing) }
 
 func (f *entries) file() (file metadata.File, digest uint64) {

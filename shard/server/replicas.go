@@ -213,7 +213,8 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 		Rand:         randv2.New(randv2.NewPCG(seed, 0)),
 		RecoverAfter: wire.Duration(n.cfg.RecoverAfter), SessionTimeout: wire.Duration(n.cfg.SessionTimeout), History: n.cfg.history(),
 		Metadata: func() *metadata.Metadata { return &n.view().Metadata }, Publish: n.entries.publish,
-		Early: n.fastCommits.Load, Users: &n.users, Audit: func(e perm.Event) { n.auditEvent(id, &e) },
+		HeardOfPlan: n.entries.slotsPlanned,
+		Early:       n.fastCommits.Load, Users: &n.users, Audit: func(e perm.Event) { n.auditEvent(id, &e) },
 		GateChanged: n.status.refresh,
 	})
 	if s.journal != nil {

@@ -64,6 +64,9 @@ type Config struct {
 	// slots as its plan says, and adds its own entries with Publish, which must not block.
 	Metadata func() *metadata.Metadata
 	Publish  func(update func(*metadata.Metadata) (news bool))
+	// HeardOfPlan, if set, reports whether the node knows of a plan of slots, even one that is not
+	// on its disk.
+	HeardOfPlan func() bool
 	// MoveBytes is about the size of a move, by default 256 MiB, or an eighth of a larger shard.
 	// BatchBytes is the size of one of its batches, by default 1 MiB.
 	MoveBytes, BatchBytes int64
@@ -78,6 +81,9 @@ func (cfg *Config) setDefaults(shard wire.ShardID) {
 	cfg.GarbageBytes = cmp.Or(cfg.GarbageBytes, defaultGarbageBytes)
 	if cfg.Replicas == nil {
 		cfg.Replicas = func(wire.ShardID) int { return 1 }
+	}
+	if cfg.HeardOfPlan == nil {
+		cfg.HeardOfPlan = func() bool { return false }
 	}
 	if cfg.Rand == nil {
 		cfg.Rand = rand.New(rand.NewPCG(uint64(shard), 0))
@@ -179,7 +185,7 @@ func (l *Leader) reset() {
 	l.heldBack, l.deferred = nil, deferredCommits{l: l}
 	l.mover.Reset(&l.shard, l.recovery, mover.Config{
 		Metadata: l.cfg.Metadata, Publish: l.cfg.Publish, Rand: l.cfg.Rand, MoveBytes: l.cfg.MoveBytes, BatchBytes: l.cfg.BatchBytes,
-		Retention: l.cfg.Retention, SessionTimeout: l.cfg.SessionTimeout,
+		Retention: l.cfg.Retention, SessionTimeout: l.cfg.SessionTimeout, HeardOfPlan: l.cfg.HeardOfPlan,
 	}, l.role == leading)
 	l.ready.Propose, l.ready.Ask = nil, nil
 }

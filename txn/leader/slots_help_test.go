@@ -2,6 +2,7 @@ package leader
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -39,6 +40,8 @@ type shardMessage struct {
 
 // movingShard is one shard with its leader. Its log takes each proposal at once.
 type movingShard struct {
+	// lastSaved, if set, is the metadata on the disk of a node that cannot save any more.
+	lastSaved *metadata.Metadata
 	*Leader
 	w       *moving
 	s       *participant.State
@@ -98,7 +101,8 @@ func (w *moving) newShard(g wire.ShardID) *movingShard {
 func (s *movingShard) start(state *participant.State) {
 	d := &s.w.metadata
 	s.s, s.Leader = state, New(&state.Reader, Config{
-		Metadata: func() *metadata.Metadata { return d }, Publish: func(update func(*metadata.Metadata) bool) { update(d) },
+		HeardOfPlan: func() bool { return d.SlotsPlanned },
+		Metadata:    func() *metadata.Metadata { return cmp.Or(s.lastSaved, d) }, Publish: func(update func(*metadata.Metadata) bool) { update(d) },
 		Replicas:   func(g wire.ShardID) int { return len(d.Shard(g).Members) },
 		BatchBytes: 512, Retention: 2 * wire.Second, SessionTimeout: 60 * wire.Second,
 	})

@@ -30,6 +30,16 @@ var lossScenarios = []moveScenario{
 		w.onlyOwner(w.b)
 		must(w.a.s.Store().Stats().Keys == 0, "a keeps the old keys")
 	}},
+	{"its leader's node has not saved the plan", "unsaved-plan-ignored", func(w *moving) {
+		old, before := w.a.save(), w.metadata.Clone()
+		w.moveTo(w.b)
+		w.a.lastSaved = &before
+		w.a.lose(old)
+		w.pass(wire.Second)
+		w.a.showsAt(0, 0, txn.ReasonNotReady.String())
+		w.a.lastSaved = nil
+		w.onlyOwner(w.b)
+	}},
 	{"the source loses its Release, and the last batch comes late", "survey-does-not-fence", func(w *moving) {
 		w.a.write("a=1")
 		old := w.a.save()

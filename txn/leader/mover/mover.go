@@ -27,6 +27,7 @@ const (
 // Config has the settings of the same names in the configuration of the leader.
 type Config struct {
 	Metadata                  func() *metadata.Metadata
+	HeardOfPlan               func() bool
 	Publish                   func(update func(*metadata.Metadata) (news bool))
 	Rand                      *rand.Rand
 	MoveBytes, BatchBytes     int64

@@ -20,7 +20,9 @@ type reclaim struct {
 	// doubts: the shard has to log an Own. closed: it serves no client until then, because slots
 	// may have moved.
 	doubts, closed bool
-	fence          wire.Op
+	// unsavedPlan: the node's disk lacks a plan of slots, and so may lack shards that own some.
+	unsavedPlan bool
+	fence       wire.Op
 	// round is the present one, and before the last complete one.
 	round, before surveyRound
 }
@@ -45,7 +47,9 @@ func (c *reclaim) check(d *metadata.Metadata) {
 	state, o := c.State, c.State.Ownership()
 	published := d.SlotsOf(state.Shard()).Version
 	c.doubts = !o.Removed && (o.Generation < state.Generation() || published > o.Version && published.Generation() < state.Generation())
-	if c.closed = c.doubts && (d.SlotsPlanned || o.Moved()); !c.doubts {
+	c.unsavedPlan = c.doubts && !d.SlotsPlanned && c.cfg.HeardOfPlan()
+	c.closed = c.doubts && (d.SlotsPlanned || c.unsavedPlan || o.Moved())
+	if !c.doubts {
 		*c = reclaim{term: c.term}
 	}
 }
@@ -53,6 +57,9 @@ func (c *reclaim) check(d *metadata.Metadata) {
 // tick ends a complete round, and begins the next one or logs the result.
 func (c *reclaim) tick(d *metadata.Metadata) {
 	o, r := c.State.Ownership(), &c.round
+	if c.unsavedPlan {
+		return
+	}
 	if !c.closed {
 		c.propose(wire.KindOwn, move.OwnBody.Append(nil, &move.Own{Unchanged: true}), func() { c.check(c.cfg.Metadata()) })
 		return
@@ -169,6 +176,8 @@ func (c *reclaim) waits() string {
 	switch g := c.round.awaited(); {
 	case !c.closed:
 		return ""
+	case c.unsavedPlan:
+		return "the shard has lost data, and its leader's node cannot save the cluster metadata: repair its disk"
 	case g >= 0:
 		return fmt.Sprintf("the shard has lost data, and must ask shard %d which slots it owns: start or recover that shard", g)
 	}
