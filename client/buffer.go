@@ -28,7 +28,8 @@ type buffer struct {
 
 	entries []entry
 	index   map[string]int // into entries, if there are more than maxUnindexed
-	sorted  sortedKeys     // of entries, for scans
+	own     ownKeys        // of entries, for scans
+	rescans *rescans       // nil until a scan has passed many deleted keys
 	cursors []*cursor      // of the scans
 	order   writeOrder
 	fetched int // the bytes of the values that were read
@@ -102,9 +103,10 @@ func (b *buffer) find(key string) *entry {
 	return nil
 }
 
-// entry returns the entry of a key. It adds one if there is none.
+// entry returns the entry of a key, for a change. It adds one if there is none.
 func (b *buffer) entry(key string) *entry {
 	if e := b.find(key); e != nil {
+		b.own.restore(e.key)
 		return e
 	}
 	if n := len(b.entries); n == cap(b.entries) { // append would copy a long list five times over

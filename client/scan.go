@@ -77,41 +77,58 @@ func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield 
 		t.failed = err
 		return err
 	}
+	kept := t.rescans.of(opts)
+	if kept.serves(rangeOf(cur)) {
+		return t.rescan(ctx, *opts, kept, rangeOf(cur), yield)
+	}
+	cur.copies = copies
+	_, err = t.walk(ctx, opts, &scanPart{cursor: cur, kept: kept}, yield)
+	return err
+}
+
+// walk yields the pairs of one cursor, and returns their number if it reaches the end.
+func (t *Txn) walk(ctx context.Context, opts *ScanOptions, part *scanPart, yield func(Pair, error) bool) (n int, _ error) {
+	cur := part.cursor
 	defer cur.close()
-	cur.reader, cur.copies = t, copies
-	if t.contention.turn != nil {
+	cur.reader = t
+	if t.contention.turn != nil && !part.local {
 		if t.failed = t.contention.beforeScan(ctx, &t.buffer, cur); t.failed != nil {
-			return t.failed
+			return 0, t.failed
 		}
 	}
-	if t.validates() {
+	if t.validates() && !part.local {
 		// If the transaction reads nothing else, the first pages can make a validation unnecessary.
 		if t.readOnly && t.isEmpty() {
 			cur.linearize()
 		}
 		t.recordScan(cur)
 	}
-	for n := 0; opts.Limit <= 0 || n < opts.Limit; n++ {
-		pair, ok, err := t.next(ctx, cur)
+	for ; opts.Limit <= 0 || n < opts.Limit; n++ {
+		pair, ok, err := t.next(ctx, part)
+		if err != nil {
+			return n, err
+		}
 		if opts.KeysOnly { // the transaction has values of its own
 			pair.Value = nil
 		}
 		if !ok || !yield(pair, nil) {
-			return err
+			break
 		}
 	}
-	return nil
+	part.keepRange()
+	return n, nil
 }
 
 // next returns the next key, from the shards or from the transaction itself. Its own entries have
 // precedence.
-func (t *Txn) next(ctx context.Context, cur *cursor) (pair Pair, ok bool, err error) {
+func (t *Txn) next(ctx context.Context, part *scanPart) (pair Pair, ok bool, err error) {
+	cur := part.cursor
 	for {
 		if err := t.check("scan", ""); err != nil {
 			return Pair{}, false, err
 		}
 		rounds := cur.rounds
-		stored, err := cur.peek(ctx)
+		stored, err := part.nextStored(ctx)
 		if err != nil {
 			t.failed = err
 			return Pair{}, false, err
@@ -119,13 +136,16 @@ func (t *Txn) next(ctx context.Context, cur *cursor) (pair Pair, ok bool, err er
 		if cur.rounds > rounds { // otherwise the loop may have read something else since
 			t.recordPages(cur)
 		}
-		own, hasOwn := t.sorted.next(t.entries, cur)
+		own, hasOwn := t.nextOwn(cur, stored)
 		switch {
 		case stored == nil && !hasOwn:
 			cur.ended = true
 			return Pair{}, false, nil
 		case hasOwn && (stored == nil || !cur.before(string(stored.Key), own)):
 			cur.pass(own)
+			if stored != nil && string(stored.Key) == own {
+				t.passStored(part, own, stored, t.find(own))
+			}
 			if err := t.fetch(ctx, "scan", own); err != nil {
 				return Pair{}, false, err
 			}
@@ -137,15 +157,29 @@ func (t *Txn) next(ctx context.Context, cur *cursor) (pair Pair, ok bool, err er
 				e := t.find(own)
 				return Pair{own, value, t.c.timeOf(e.expiry()), e.shownVersion(stored, cur.request.KeysOnly)}, true, nil
 			}
+			t.own.drop(own)
 		default:
 			pair = Pair{string(stored.Key), stored.Value, t.c.timeOf(txn.Expiry(stored.Expires)), Version(stored.Version)}
 			cur.pass(pair.Key)
+			t.passStored(part, pair.Key, stored, nil)
 			if !t.readOnly {
 				cur.locks.note(pair.Key)
 			}
 			return pair, true, nil
 		}
 	}
+}
+
+// nextOwn returns the next key of an entry that a scan must pass. A dropped one counts only if it
+// hides the next stored pair.
+func (b *buffer) nextOwn(cur *cursor, stored *txn.Pair) (key string, ok bool) {
+	key, ok = b.own.next(b.entries, cur)
+	if b.own.dropped && stored != nil && (!ok || cur.before(string(stored.Key), key)) {
+		if e := b.find(string(stored.Key)); e != nil {
+			return e.key, true
+		}
+	}
+	return key, ok
 }
 
 // Scan returns the keys of a range in order, with their values as of one instant. It is a

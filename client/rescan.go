@@ -1,0 +1,222 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/anodekv/anode/txn"
+)
+
+// Repeated scans. The shards know nothing of the deletes of a transaction. So one that empties a
+// queue would fetch all earlier keys again for each next one. Once a scan has passed many of them,
+// the transaction keeps what its scans pass, and asks the shards only for the gaps. The commit
+// validates each kept range for the scan that has fetched it.
+
+const (
+	// keepAfter is how many keys that its transaction has deleted one scan must pass for that.
+	keepAfter = 64
+	// maxKeptBytes and maxKeptRanges bound a [keptScans]. What does not fit is fetched again.
+	maxKeptBytes  = 16 << 20
+	maxKeptRanges = 4096
+	// keptPairBytes is about the memory of a pair, without its key and value.
+	keptPairBytes = 160
+)
+
+// keptScans has what the scans of a transaction have passed.
+type keptScans struct {
+	// passed are the ranges whose stored pairs it has, except for those that the transaction has
+	// written.
+	passed keyRanges
+	// allowed are the whole ranges of those scans. The user may be denied any other.
+	allowed keyRanges
+	keys    sortedKeys
+	pairs   map[string]*txn.Pair
+	bytes   int
+}
+
+// rescans has what scans with values and without them have kept.
+type rescans struct{ values, keysOnly keptScans }
+
+// of returns what serves a scan. It is nil if r is.
+func (r *rescans) of(opts *ScanOptions) *keptScans {
+	switch {
+	case r == nil:
+		return nil
+	case opts.KeysOnly:
+		return &r.keysOnly
+	}
+	return &r.values
+}
+
+func keptBytes(p *txn.Pair) int { return keptPairBytes + 2*len(p.Key) + len(p.Value) }
+
+// keep adds a copy of a pair, and reports whether there is room for it.
+func (k *keptScans) keep(b *bulk, key string, p *txn.Pair) bool {
+	if k.pairs[key] != nil {
+		return true
+	}
+	if n := keptBytes(p); k.bytes+n > maxKeptBytes || b.charge(n) != nil {
+		return false
+	}
+	if k.pairs == nil {
+		k.pairs = map[string]*txn.Pair{}
+	}
+	own := *p
+	own.Key, own.Value = bytes.Clone(p.Key), bytes.Clone(p.Value)
+	k.pairs[key], k.bytes = &own, k.bytes+keptBytes(p)
+	k.keys.add(key)
+	return true
+}
+
+func (k *keptScans) forget(b *bulk, key string) {
+	if p := k.pairs[key]; p != nil {
+		k.bytes -= keptBytes(p)
+		_ = b.charge(-keptBytes(p)) // to give memory back cannot fail
+		delete(k.pairs, key)
+		k.keys.remove(key)
+	}
+}
+
+// serves reports whether it has a part of a range.
+func (k *keptScans) serves(r keyRange) bool {
+	if k == nil || r.start >= r.end {
+		return false
+	}
+	allowed, inside := k.allowed.first(r, false)
+	part, kept := k.passed.first(r, false)
+	return inside && allowed == r && (kept || part != r)
+}
+
+// rescan is [Txn.scan] for a range that k serves.
+func (t *Txn) rescan(ctx context.Context, opts ScanOptions, k *keptScans, rest keyRange, yield func(Pair, error) bool) error {
+	for rest.start < rest.end {
+		r, kept := k.passed.first(rest, opts.Reverse)
+		if opts.Start, opts.End = r.start, r.end; r.end == noEnd {
+			opts.End = ""
+		}
+		cur, err := t.c.newCursor(&opts, t.readTime)
+		if err != nil {
+			t.failed = err
+			return err
+		}
+		part := scanPart{cursor: cur, kept: k, local: kept}
+		n, err := t.walk(ctx, &opts, &part, yield)
+		if err != nil || !cur.ended {
+			return err
+		}
+		if opts.Limit > 0 { // the cursor has ended before it
+			opts.Limit -= n
+		}
+		if opts.Reverse {
+			rest.end = r.start
+		} else {
+			rest.start = r.end
+		}
+	}
+	return nil
+}
+
+// scanPart is what one cursor does for a scan.
+type scanPart struct {
+	*cursor
+	kept    *keptScans // nil if the pairs are not kept
+	local   bool       // kept has the whole range, so the cursor asks no shard
+	deleted int        // the stored keys that it has passed and the transaction has deleted
+}
+
+// nextStored returns the next pair of the shards, or nil at the end.
+func (p *scanPart) nextStored(ctx context.Context) (*txn.Pair, error) {
+	if !p.local {
+		return p.peek(ctx)
+	}
+	key, _ := p.kept.keys.next(p.cursor)
+	return p.kept.pairs[key], nil
+}
+
+// passStored notes a stored pair. e is the entry of its key, or nil.
+func (t *Txn) passStored(p *scanPart, key string, stored *txn.Pair, e *entry) {
+	written := e != nil && e.written
+	if written && e.write.Delete {
+		if p.deleted++; p.deleted == keepAfter && t.rescans == nil {
+			t.rescans = new(rescans)
+		}
+	}
+	switch {
+	case p.kept == nil:
+	case written:
+		p.kept.forget(&t.bulk, key)
+	case !p.local && !p.kept.keep(&t.bulk, key, stored):
+		p.kept = nil
+	}
+}
+
+// keepRange records how far the cursor has come.
+func (p *scanPart) keepRange() {
+	if p.kept == nil || p.local {
+		return
+	}
+	r := rangeOf(p.cursor)
+	p.kept.allowed.add(r)
+	switch {
+	case p.ended:
+	case p.reverse:
+		r.start = p.last
+	default:
+		r.end = p.last + "\x00"
+	}
+	p.kept.passed.add(r)
+}
+
+// noEnd is above all keys and bounds.
+var noEnd = strings.Repeat("\xff", txn.MaxBoundBytes+1)
+
+// keyRange is the keys from start on and below end.
+type keyRange struct{ start, end string }
+
+func rangeOf(cur *cursor) keyRange {
+	if cur.end == "" {
+		return keyRange{cur.start, noEnd}
+	}
+	return keyRange{cur.start, cur.end}
+}
+
+// keyRanges are ranges in ascending order, with gaps between them.
+type keyRanges []keyRange
+
+// add adds a range, unless that makes too many.
+func (s *keyRanges) add(r keyRange) {
+	i := sort.Search(len(*s), func(i int) bool { return (*s)[i].end >= r.start })
+	j := sort.Search(len(*s), func(j int) bool { return (*s)[j].start > r.end })
+	switch {
+	case r.start >= r.end, i == j && len(*s) == maxKeptRanges:
+		return
+	case i < j:
+		r = keyRange{min(r.start, (*s)[i].start), max(r.end, (*s)[j-1].end)}
+	}
+	*s = slices.Replace(*s, i, j, r)
+}
+
+// first returns the longest beginning of a range, or its end, that is all inside s or all outside.
+func (s keyRanges) first(r keyRange, reverse bool) (_ keyRange, inside bool) {
+	if reverse {
+		switch i := sort.Search(len(s), func(i int) bool { return s[i].start >= r.end }) - 1; {
+		case i < 0:
+			return r, false
+		case s[i].end >= r.end:
+			return keyRange{max(r.start, s[i].start), r.end}, true
+		default:
+			return keyRange{max(r.start, s[i].end), r.end}, false
+		}
+	}
+	switch i := sort.Search(len(s), func(i int) bool { return s[i].end > r.start }); {
+	case i == len(s):
+		return r, false
+	case s[i].start <= r.start:
+		return keyRange{r.start, min(r.end, s[i].end)}, true
+	default:
+		return keyRange{r.start, min(r.end, s[i].start)}, false
+	}
+}
