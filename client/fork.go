@@ -9,6 +9,7 @@ import (
 // independent. The commit of the fork validates what t had read, so forks can try several times to
 // commit something on the condition that these reads still hold.
 func (t *Txn) Fork() *Txn {
+	t.bulk.editable = nil // the two share these values
 	f := *t
 	f.buffer = t.fork()
 	f.contention = t.contention.fork(&f.buffer)

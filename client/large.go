@@ -36,6 +36,7 @@ type bulk struct {
 	smallReads int
 	ahead      *readAhead
 	firstPages firstPages
+	editable   editable
 }
 
 func (t linkedTxn) SetMeter(m private.Meter)                { t.bulk.meter = m }

@@ -140,7 +140,7 @@ func (t *Txn) operate(ctx context.Context, op, key string, w txn.Write, opts ...
 	if err := t.c.checkWrite(op, key, &w, opts); err != nil {
 		return t.failWrite(err)
 	}
-	if t.bulk.meter == nil { // the Redis server counts its memory, and changes none of it
+	if !t.bulk.adopts(key, w.Value) {
 		w.Value, w.Old = bytes.Clone(w.Value), bytes.Clone(w.Old)
 	}
 	return t.write(ctx, op, key, w)

@@ -49,12 +49,11 @@ func setbit(c *call) {
 		fail("ERR bit is not an integer or out of range")
 	}
 	old := c.getString(key)
-	s := grown(old, offset/8+1)
-	setBitAt(s, offset, bit)
-	if !bytes.Equal(s, old) {
-		c.changeString(key, old, s)
+	was := bitAt(old, offset)
+	if was != bit || offset/8 >= int64(len(old)) {
+		c.editString(key, old, offset/8+1, func(s []byte) { setBitAt(s, offset, bit) })
 	}
-	c.w.Int(bitAt(old, offset))
+	c.w.Int(was)
 }
 
 // bitRange parses "[start [stop [BYTE|BIT]]]" at argument i. The unit is in bits.
@@ -236,11 +235,47 @@ func (op *fieldOp) next(old int64) (n int64, ok bool) {
 	return op.wrap(lowest - 1), true
 }
 
-// apply runs the operation on s, which is long enough for a write, and returns its reply.
-func (op *fieldOp) apply(s []byte) (reply int64, ok bool) {
+// patchedString is a string with changes that leave its memory as it is.
+type patchedString struct {
+	old     []byte
+	changed map[int64]byte // only the bytes that differ
+}
+
+func (p *patchedString) oldByte(i int64) byte {
+	if i >= int64(len(p.old)) {
+		return 0
+	}
+	return p.old[i]
+}
+
+func (p *patchedString) read(to []byte, first int64) {
+	for i := range int64(len(to)) {
+		var ok bool
+		if to[i], ok = p.changed[first+i]; !ok {
+			to[i] = p.oldByte(first + i)
+		}
+	}
+}
+
+func (p *patchedString) write(from []byte, first int64) {
+	for i := range int64(len(from)) {
+		if from[i] == p.oldByte(first+i) {
+			delete(p.changed, first+i)
+		} else {
+			p.changed[first+i] = from[i]
+		}
+	}
+}
+
+// apply runs the operation, and returns its reply.
+func (op *fieldOp) apply(p *patchedString) (reply int64, ok bool) {
 	var old int64
+	var room [9]byte
+	first, offset := op.offset/8, op.offset%8
+	s := room[:(offset+op.width+7)/8]
+	p.read(s, first)
 	for i := range op.width {
-		old = old<<1 | bitAt(s, op.offset+i)
+		old = old<<1 | bitAt(s, offset+i)
 	}
 	if old = op.wrap(old); op.verb == "get" {
 		return old, true
@@ -250,8 +285,9 @@ func (op *fieldOp) apply(s []byte) (reply int64, ok bool) {
 		return 0, false
 	}
 	for i := range op.width {
-		setBitAt(s, op.offset+i, n>>(op.width-1-i)&1)
+		setBitAt(s, offset+i, n>>(op.width-1-i)&1)
 	}
+	p.write(s, first)
 	if op.verb == "set" {
 		return old, true
 	}
@@ -269,17 +305,21 @@ func bitfield(c *call) {
 	if length > 0 && c.name == "bitfield_ro" {
 		fail("ERR BITFIELD_RO only supports the GET subcommand")
 	}
-	old := c.getString(key)
-	s := grown(old, length)
+	p := patchedString{c.getString(key), map[int64]byte{}}
+	checkLength(length)
 	c.w.Array(len(ops))
 	for _, op := range ops {
-		if n, ok := op.apply(s); ok {
+		if n, ok := op.apply(&p); ok {
 			c.w.Int(n)
 		} else {
 			c.w.Null()
 		}
 	}
-	if !bytes.Equal(s, old) {
-		c.changeString(key, old, s)
+	if len(p.changed) > 0 || length > int64(len(p.old)) {
+		c.editString(key, p.old, length, func(s []byte) {
+			for i, b := range p.changed {
+				s[i] = b
+			}
+		})
 	}
 }

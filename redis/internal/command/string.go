@@ -2,9 +2,10 @@ package command
 
 import (
 	"math"
-	"slices"
 	"strconv"
 
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/redis/internal/acl"
 	"github.com/anodekv/anode/redis/internal/encoding"
 )
 
@@ -53,6 +54,17 @@ func (c *call) changeString(key string, old, s []byte) {
 		e = c.expiryOf(key)
 	}
 	c.putString(key, s, e)
+}
+
+// editString is changeString for a change of a few bytes. edit gets old with zeros up to at least n
+// bytes, perhaps in the same memory. So the command must not reply with an error afterwards.
+func (c *call) editString(key string, old []byte, n int64, edit func(s []byte)) (length int64) {
+	checkLength(n)
+	c.require(acl.Write, key)
+	s := private.Txn(c.tx).Editable(key, old, max(int(n), len(old)))
+	edit(s)
+	c.changeString(key, old, s)
+	return int64(len(s))
 }
 
 // grown returns a copy of s that zeros fill up to at least n bytes.
@@ -199,9 +211,12 @@ func msetnx(c *call) {
 func appendString(c *call) {
 	key := c.key(1)
 	old := c.getString(key)
-	s := slices.Concat(old, c.args[2])
-	c.changeString(key, old, s)
-	c.w.Int(int64(len(s)))
+	c.w.Int(c.writePart(key, old, int64(len(old)), c.args[2]))
+}
+
+// writePart writes into the string old at an offset, and returns the new length.
+func (c *call) writePart(key string, old []byte, offset int64, part []byte) int64 {
+	return c.editString(key, old, offset+int64(len(part)), func(s []byte) { copy(s[offset:], part) })
 }
 
 func getrange(c *call) {
@@ -221,10 +236,7 @@ func setrange(c *call) {
 		return
 	}
 	checkLength(offset) // so that the sum cannot overflow
-	s := grown(old, offset+int64(len(part)))
-	copy(s[offset:], part)
-	c.changeString(key, old, s)
-	c.w.Int(int64(len(s)))
+	c.w.Int(c.writePart(key, old, offset, part))
 }
 
 func increment(c *call, delta int64) {
