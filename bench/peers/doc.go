@@ -9,12 +9,12 @@
 // "peers versions" compares two binaries of anode. Each measurement has a fresh cluster, which runs
 // alone.
 //
-// "peers redis-protocol" sends the same Redis commands to anode and to Redis. "peers queues" passes
-// jobs through BullMQ and through a list on both.
+// "peers features" times each Redis command, each call of the Go client and each command of the
+// command line beside Redis. "peers queues" passes jobs through BullMQ and through a list on both.
 //
-// Every system consists of three processes on loopback. Keys have 16 bytes and values 100 bytes.
-// Each client waits for an answer before it sends the next request. The workloads come from package
-// bench/workload.
+// Every system consists of three processes on loopback. Each client waits for an answer before it
+// sends the next request. The workloads come from package bench/workload, with keys of 16 bytes and
+// values of 100 bytes.
 //
 // Raft replicates a log and has no transactions, so this program adds a front end with a simple
 // state machine. A transaction sends the versions that it has read, and the state machine applies

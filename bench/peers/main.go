@@ -36,7 +36,7 @@ func command() *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.AddCommand(tableCommand(), measureCommand(), compareCommand(), versionsCommand(), protocolCommand(), queuesCommand(),
+	root.AddCommand(tableCommand(), measureCommand(), compareCommand(), versionsCommand(), featuresCommand(), queuesCommand(),
 		raftNodeCommand(), etcdNodeCommand())
 	for _, more := range linuxCommands {
 		root.AddCommand(more())

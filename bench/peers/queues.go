@@ -49,8 +49,9 @@ func queuesCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "queues",
 		Short: "Compare job queues on anode's Redis server and on Redis: jobs a second, and CPU of the servers",
-		Long: `Pass jobs through one queue, on the systems of 'peers redis-protocol', in alternating runs.
-Writes to Redis are followed by WAIT 1. Standard error shows each run.
+		Long: `Pass jobs through one queue, on three nodes with 'anode redis' and on a Redis primary with two
+replicas, in alternating runs. Writes to Redis are followed by WAIT 1, and anode has
+durability: async. Standard error shows each run.
 
   bullmq  one producer and 8 workers; needs Node.js and 'npm ci --prefix .ci/redis-libraries'
   list    32 connections send LPUSH and 32 send BRPOP, one command at a time`,

@@ -14,16 +14,17 @@ import (
 )
 
 // redisSystem is a primary and two replicas of the program redis-server. Each has an append-only
-// file that it syncs once a second, which comes closest to anode's durability async.
+// file that it syncs once a second by default, which comes closest to anode's durability async.
 type redisSystem struct {
 	launch.Group
 	parent  string // where the system creates its directory
+	fsync   string // the setting appendfsync
 	primary string
 	pool    pool[*redisClient]
 }
 
 func newRedisSystem(parent string, conns int) *redisSystem {
-	return &redisSystem{parent: parent, pool: pool[*redisClient]{size: conns}}
+	return &redisSystem{parent: parent, fsync: "everysec", pool: pool[*redisClient]{size: conns}}
 }
 
 func (s *redisSystem) Name() string { return "redis" }
@@ -57,7 +58,7 @@ func (s *redisSystem) startNodes() error {
 			return err
 		}
 		args := []string{"--bind", host, "--port", port, "--dir", dir, "--logfile", "/dev/stderr",
-			"--save", "", "--appendonly", "yes", "--appendfsync", "everysec", "--repl-diskless-sync-delay", "0"}
+			"--save", "", "--appendonly", "yes", "--appendfsync", s.fsync, "--repl-diskless-sync-delay", "0"}
 		if err := s.Spawn("redis at port "+port, program, append(args, replicaOf...)...); err != nil {
 			return err
 		}
