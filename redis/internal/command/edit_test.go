@@ -8,6 +8,10 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/internal/auth/audit"
+	"github.com/anodekv/anode/internal/auth/perm"
+	"github.com/anodekv/anode/redis/internal/acl"
+	"github.com/anodekv/anode/redis/internal/resp"
 )
 
 type unlimited struct{}
@@ -97,5 +101,21 @@ func TestAnEditLeavesForksAndTheReadValueAlone(t *testing.T) {
 	got := flatten(h.in(tx, "getrange k 0 2"))[0] + " " + flatten(h.in(fork, "getrange k 0 2"))[0]
 	if got != "bca bad" || string(read) != old {
 		t.Errorf("the two have %q, and the read value begins with %.3q", got, read)
+	}
+}
+
+// Connections share transactions, so the string may be editable for another user.
+func TestADeniedEditChangesNothing(t *testing.T) {
+	h := start(t)
+	tx := h.metered()
+	h.in(tx, "setrange k 1000 a")
+	h.in(tx, "setrange k 0 a")
+	reader := acl.New(audit.Who{User: "reader"}, perm.Permissions{Read: []string{"k"}}, &acl.Denials{})
+	var w resp.Writer
+	args := split("setrange k 0 b")
+	_, err := h.Run(t.Context(), tx, reader, 0, Lookup(args[0]), args, &w)
+	h.must(err)
+	if got := flatten(h.in(tx, "getrange k 0 0"))[0]; got != "a" || !strings.HasPrefix(string(w.Buf), "-NOPERM") {
+		t.Errorf("the reply was %q, and the string begins with %q", w.Buf, got)
 	}
 }
