@@ -94,7 +94,8 @@ func (k *keptScans) serves(r keyRange) bool {
 func (t *Txn) rescan(ctx context.Context, opts ScanOptions, k *keptScans, rest keyRange, yield func(Pair, error) bool) error {
 	for rest.start < rest.end {
 		r, kept := k.passed.first(rest, opts.Reverse)
-		if opts.Start, opts.End = r.start, r.end; r.end == noEnd {
+		opts.Start, opts.End = r.start, r.end
+		if r.end == noEnd {
 			opts.End = ""
 		}
 		cur, err := t.c.newCursor(&opts, t.readTime)

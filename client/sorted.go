@@ -28,7 +28,8 @@ func (s *sortedKeys) add(key string) {
 		return
 	}
 	leaf := slices.Insert((*s)[n], i, key)
-	if (*s)[n] = leaf; len(leaf) == maxLeafKeys {
+	(*s)[n] = leaf
+	if len(leaf) == maxLeafKeys {
 		*s = slices.Replace(*s, n, n+1, leaf[:maxLeafKeys/2], slices.Clone(leaf[maxLeafKeys/2:]))
 	}
 }

@@ -51,8 +51,8 @@ type Large interface {
 	// case the value is nil.
 	Stored(key string) ([]byte, Origin)
 	// Editable returns old, the value of a key, with zeros up to n bytes. The caller may change the
-	// result, and must then put it at the key or give up the transaction. From the second time on it
-	// may have the memory of old, so nobody may use earlier values of the key afterwards.
+	// result, and must then put it at the key or give up the transaction. It may have the memory
+	// of old if that was a result, too. So nobody may use earlier values of the key afterwards.
 	Editable(key string, old []byte, n int) []byte
 	// WrittenTTL returns the time to live that the transaction has given to a known key, or 0.
 	WrittenTTL(key string) time.Duration
