@@ -17,8 +17,9 @@ const (
 	programBytes, cpuBytes = 2 << 20, 132 << 10
 
 	// The table from which leaders answer reads takes at most one of tableShare parts of the memory
-	// limit, within these bounds. Its index takes another of indexShare parts of that.
-	minTableBytes, maxTableBytes = 1 << 20, 64 << 20
+	// limit, within these bounds. Its index takes another of indexShare parts of that. The upper
+	// bound is the largest table that package bpf loads.
+	minTableBytes, maxTableBytes = 1 << 20, 1 << 30
 	tableShare, indexShare       = 64, 8
 )
 
@@ -40,10 +41,11 @@ func SetLogBytes(bytes int) {
 var wantedTable, loadedTable atomic.Int64
 
 // SetMemoryLimit chooses the size of the table from which leaders answer reads, by the memory limit
-// of the node; 0 is no limit. It has no effect on programs that this process has loaded already.
+// of the node. An unknown limit, 0, gives the smallest table. It has no effect on programs that
+// this process has loaded already.
 func SetMemoryLimit(limit int64) {
 	bytes := int64(maxTableBytes)
-	for limit > 0 && bytes > minTableBytes && bytes > limit/tableShare {
+	for bytes > minTableBytes && bytes > limit/tableShare {
 		bytes /= 2
 	}
 	wantedTable.Store(bytes)

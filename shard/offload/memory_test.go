@@ -11,3 +11,15 @@ func TestLogsShrinkWithTheirMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestTableGrowsWithTheMemoryLimit(t *testing.T) {
+	defer wantedTable.Store(0)
+	for limit, want := range map[int64]int64{
+		0: 1 << 20, 32 << 20: 1 << 20, 4 << 30: 64 << 20, 24 << 30: 256 << 20, 64 << 30: 1 << 30, 1 << 40: 1 << 30,
+	} {
+		SetMemoryLimit(limit)
+		if got := tableBytes(); got != want {
+			t.Errorf("a limit of %d bytes gives a table of %d, want %d", limit, got, want)
+		}
+	}
+}
