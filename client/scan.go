@@ -141,7 +141,7 @@ func (t *Txn) next(ctx context.Context, part *scanPart) (pair Pair, ok bool, err
 		case stored == nil && !hasOwn:
 			cur.ended = true
 			return Pair{}, false, nil
-		case hasOwn && (stored == nil || !cur.before(string(stored.Key), own)):
+		case hasOwn && (stored == nil || !cur.before(stored.Key, []byte(own))):
 			cur.pass(own)
 			if stored != nil && string(stored.Key) == own {
 				t.passStored(part, own, stored, t.find(own))
@@ -174,7 +174,7 @@ func (t *Txn) next(ctx context.Context, part *scanPart) (pair Pair, ok bool, err
 // hides the next stored pair.
 func (b *buffer) nextOwn(cur *cursor, stored *txn.Pair) (key string, ok bool) {
 	key, ok = b.own.next(b.entries, cur)
-	if b.own.dropped && stored != nil && (!ok || cur.before(string(stored.Key), key)) {
+	if b.own.dropped && stored != nil && (!ok || cur.before(stored.Key, []byte(key))) {
 		if e := b.find(string(stored.Key)); e != nil {
 			return e.key, true
 		}
