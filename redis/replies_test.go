@@ -15,10 +15,11 @@ func (s *testServer) readsOf(c *testClient, dialogue ...string) uint64 {
 func TestAReadOfAnUnchangedCollectionTakesOneRoundTrip(t *testing.T) {
 	s := start(t, Config{})
 	c := s.dial()
-	c.do("HSET h a 1", "1", "SADD s a", "1", "RPUSH l a b", "2", "ZADD z 1 a 2 b", "2", "XADD x 1 a b", "1-0")
+	c.do("HSET h a 1", "1", "SADD s a", "1", "SADD t a b", "2", "RPUSH l a b", "2", "ZADD z 1 a 2 b", "2", "XADD x 1 a b", "1-0")
 	for command, reply := range map[string]string{
 		"HGET h a": "1", "HGET h b": "nil", "HGETALL h": "[a 1]", "SISMEMBER s a": "1", "SMEMBERS s": "[a]", "LRANGE l 0 -1": "[a b]",
 		"ZRANK z b": "1", "ZRANGE z 0 -1 WITHSCORES": "[a 1 b 2]", "XRANGE x - +": "[[1-0 [a b]]]",
+		"SINTER s t": "[a]", "ZDIFF 2 z s": "[b]", "ZINTERCARD 2 z t": "2",
 	} {
 		if first, again := s.readsOf(c, command, reply), s.readsOf(c, command, reply); first < 2 || again != 1 {
 			t.Errorf("%s: %d round trips, and then %d", command, first, again)
@@ -36,6 +37,17 @@ var replyScenarios = map[string]func(s *testServer, c, other *testClient){
 		c.do("HGET h a", "nil")
 		other.do("SET h a", "OK")
 		c.do("HGET h a", "WRONGTYPE...")
+	},
+	"reply-follows-one-root": func(_ *testServer, c, other *testClient) {
+		c.do("SADD s a b", "2", "SADD t a", "1", "SDIFF s t", "[b]", "SINTERCARD 2 s t", "1", "SDIFF s absent t", "[b]")
+		other.do("SREM t a", "1", "SADD t b", "1")
+		c.do("SDIFF s t", "[a]")
+		other.do("SADD t a", "1")
+		c.do("SINTERCARD 2 s t", "2")
+		other.do("SREM t a", "1", "SADD absent a", "1")
+		c.do("SDIFF s absent t", "[]")
+		other.do("DEL t", "1")
+		c.do("SINTERCARD 2 s t", "0")
 	},
 	"reply-ignores-own-write": func(_ *testServer, c, _ *testClient) {
 		c.do("MULTI", "OK", "HGET h a", "QUEUED", "HSET h a 2", "QUEUED", "HGET h a", "QUEUED", "EXEC", "[1 0 2]")

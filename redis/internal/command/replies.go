@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"encoding/binary"
-	"slices"
 	"strings"
 
 	"github.com/anodekv/anode/client"
@@ -19,13 +18,14 @@ const (
 	replyShare = 32
 )
 
-// repeatable has the commands whose reply follows from the elements of one collection alone.
+// repeatable has the commands whose reply follows from the elements of their collections alone.
 var repeatable = func() map[*Command]bool {
 	m := map[*Command]bool{}
 	for name := range strings.FieldsSeq(`hget hmget hexists hstrlen hgetall hkeys hvals
 		sismember smismember smembers lindex lpos lrange xrange xrevrange
 		zscore zmscore zrank zrevrank zcount zlexcount zrange zrevrange
-		zrangebyscore zrevrangebyscore zrangebylex zrevrangebylex`) {
+		zrangebyscore zrevrangebyscore zrangebylex zrevrangebylex
+		sunion sinter sdiff sintercard zunion zinter zdiff zintercard`) {
 		m[byName[name]] = true
 	}
 	return m
@@ -33,9 +33,9 @@ var repeatable = func() map[*Command]bool {
 
 // Replies keeps the latest replies to reads of collections. It is safe for concurrent use.
 //
-// Each change of an element also writes the root. So a reply stays right for as long as the root is
-// that of the same write. A command that finds such a reply reads only the root, which its
-// transaction validates like any other read. Only transactions without writes take part.
+// Each change of an element also writes the root. So a reply stays right for as long as each root
+// is that of the same write. A command that finds such a reply reads only the roots, which its
+// transaction validates like any other reads. Only transactions without writes take part.
 type Replies struct{ cache }
 
 // NewReplies returns replies that take about limit bytes at most.
@@ -45,7 +45,7 @@ func NewReplies(limit int) *Replies { return &Replies{newCache(limit, limit/repl
 // counts only if the transaction succeeds.
 type Reply struct {
 	question string
-	// answer is the origin of the root, and the bytes for the client.
+	// answer is the origins of the roots, and the bytes for the client.
 	answer []byte
 }
 
@@ -87,18 +87,37 @@ func (r *Replies) repeat(c *call, cmd *Command) bool {
 	if answer == nil {
 		return false
 	}
-	key := c.key(1)
-	c.get(key)
-	value, origin := private.Txn(c.tx).Stored(key)
-	reply, same := bytes.CutPrefix(answer, origin[:])
-	if value == nil || !same {
+	keys := cmd.AppendKeys(nil, c.db, c.args)
+	values := c.getAll(keys...)
+	origins := originsOf(c.tx, keys)
+	reply, same := bytes.CutPrefix(answer, origins)
+	if origins == nil || !same {
 		return false
 	}
-	root, _ := encoding.DecodeRoot(value)
-	c.requireOwner(key, root.ID)
+	for i, key := range keys {
+		root, _ := encoding.DecodeRoot(values[i])
+		c.requireOwner(key, root.ID)
+	}
 	c.hold(len(reply))
 	c.w.Buf = append(c.w.Buf, reply...)
 	return true
+}
+
+// originsOf returns the origins of roots that a transaction has read. It returns nil if one of them
+// does not vouch for its elements.
+func originsOf(tx *client.Txn, keys []string) (origins []byte) {
+	for _, key := range keys {
+		value, origin := private.Txn(tx).Stored(key)
+		if value == nil {
+			return nil
+		}
+		// The elements of a renamed collection can be at another shard, which can lose them alone.
+		if root, _ := encoding.DecodeRoot(value); root.Tag != key {
+			return nil
+		}
+		origins = append(origins, origin[:]...)
+	}
+	return origins
 }
 
 // Note adds the reply of a command that has just run to a list, if it is worth keeping. The reply
@@ -108,16 +127,11 @@ func (r *Replies) Note(list []Reply, tx *client.Txn, db encoding.DB, cmd *Comman
 	if question == "" || len(reply) > r.maxValue || reply[0] == '-' {
 		return list
 	}
-	key := encoding.Key(db, args[1])
-	value, origin := private.Txn(tx).Stored(key)
-	if value == nil || bytes.HasPrefix(r.get(question), origin[:]) {
+	origins := originsOf(tx, cmd.AppendKeys(nil, db, args))
+	if origins == nil || bytes.HasPrefix(r.get(question), origins) {
 		return list
 	}
-	// The elements of a renamed collection can be at another shard, which can lose them alone.
-	if root, _ := encoding.DecodeRoot(value); root.Tag != key {
-		return list
-	}
-	return append(list, Reply{question, slices.Concat(origin[:], reply)})
+	return append(list, Reply{question, append(origins, reply...)})
 }
 
 // Keep keeps the replies of a transaction that has succeeded.
