@@ -185,6 +185,8 @@ func allShowOneVersion(v *versioned) {
 		_ = tx.Put(v.ctx, key, []byte("2"))
 		own, err := tx.Lookup(v.ctx, key)
 		ensure(err == nil && own.Version == 0 && string(own.Value) == "2" && tx.Commit(v.ctx) == nil, own, err)
+		newer, err := v.db.Lookup(v.ctx, key) // the shard has applied the commit after this
+		ensure(err == nil && newer.Version > version, newer, err)
 		check(snapshot.Lookup(v.ctx, key))
 	}
 }
