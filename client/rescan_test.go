@@ -125,7 +125,8 @@ func TestRepeatedScansShowTheSameAsAMap(t *testing.T) {
 		compare(tx, opts)
 		for pair, err := range tx.Scan(ctx, opts) {
 			must(t, err)
-			if write(pair.Key); rng.IntN(2) == 0 {
+			write(pair.Key)
+			if rng.IntN(2) == 0 {
 				compare(tx, opts)
 				break
 			}
@@ -179,7 +180,8 @@ func TestPairsThatDoNotFitAreFetchedAgain(t *testing.T) {
 	for range 2 {
 		found := 0
 		for pair, err := range tx.Scan(ctx, client.ScanOptions{Prefix: "q/"}) {
-			if must(t, err); pair.Value[0] == byte(found) {
+			must(t, err)
+			if pair.Value[0] == byte(found) {
 				found++
 			}
 		}

@@ -82,7 +82,8 @@ func TestGenerationBeginsWithoutHistory(t *testing.T) {
 	copied.RestoreCopy(wire.Generation(1).Base()+1, nil)
 	empty.RestoreEmpty(1)
 	for _, s := range []*State{copied.State, empty} {
-		if s.Apply(s.applied+1, 1<<40, nil, nil); s.history.Forgotten() != 1<<40 || s.history.Bytes() > 0 {
+		s.Apply(s.applied+1, 1<<40, nil, nil)
+		if s.history.Forgotten() != 1<<40 || s.history.Bytes() > 0 {
 			t.Errorf("%d bytes of changes after %d", s.history.Bytes(), s.history.Forgotten())
 		}
 	}

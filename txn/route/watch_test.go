@@ -17,7 +17,8 @@ func overdueWatch() (wrong string) {
 	s.Send(wire.Time(wire.Second), &Request{Kind: wire.KindWatch, Shard: s.Shard(0)})
 	due, _ := s.NextDeadline()
 	out = nil
-	if s.Tick(due); !slices.ContainsFunc(out, func(m Outgoing) bool { return m.To.Replica == 0 }) {
+	s.Tick(due)
+	if !slices.ContainsFunc(out, func(m Outgoing) bool { return m.To.Replica == 0 }) {
 		return fmt.Sprint("the leader gets no copy: ", out)
 	}
 	return ""

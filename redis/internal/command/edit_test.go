@@ -42,7 +42,8 @@ func TestManyEditsSeldomCopyAString(t *testing.T) {
 				h.in(tx, fmt.Sprintf(line, i+1000))
 			}
 			now, err := tx.Get(t.Context(), "k")
-			if h.must(err); value == nil || &now[0] != &value[0] {
+			h.must(err)
+			if value == nil || &now[0] != &value[0] {
 				copied += len(now)
 			}
 			value = now
