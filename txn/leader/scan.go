@@ -104,6 +104,9 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 	time, limit := cmp.Or(s.Time, mvcc.Now), cmp.Or(int(s.Limit), txn.MaxScanVisits)
 	visits, room := 0, txn.MaxPageBytes-pageBytes
 	hidden := l.mover.HiddenFrom(s)
+	if s.CountOnly && !s.Reverse && len(hidden) == 0 {
+		return count(page, l.state.Store().Count(start, end, time, txn.MaxScanVisits))
+	}
 	if !s.CountOnly {
 		page.Pairs = slices.Grow(page.Pairs, min(int(s.Limit), usualPairs))
 	}
@@ -136,6 +139,16 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 		}
 	}
 	return false
+}
+
+// count is [Leader.fill] for keys that the store has counted.
+func count(page *txn.ScanReply, c mvcc.Count) (full bool) {
+	page.Count, page.Bytes = c.Keys, c.Bytes
+	page.Changed = max(page.Changed, c.Changed)
+	if c.Next != nil {
+		page.More, page.Next = true, c.Next
+	}
+	return c.Next != nil
 }
 
 // sizeOf returns about how many bytes pairs take in an answer.

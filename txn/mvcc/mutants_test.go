@@ -112,3 +112,12 @@ func TestMutantsOfMarks(t *testing.T) {
 	}
 	mutant.Catch(t, "range-sees-foreign-keys", "a story in txn/mvcc", seesAHiddenKey)
 }
+
+func TestMutantsOfCounts(t *testing.T) {
+	for _, name := range []string{"leaf-keeps-total", "region-keeps-total", "total-counts-for-the-past", "total-hides-change"} {
+		mutant.Catch(t, name, "a comparison in txn/mvcc", countsWrongly)
+	}
+	for _, name := range []string{"split-keeps-total", "merge-keeps-total"} {
+		mutant.Catch(t, name, "a story in txn/mvcc", countsMovedLeaves)
+	}
+}

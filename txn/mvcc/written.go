@@ -32,6 +32,7 @@ func (w *written) add(other written) {
 // region is a row of leaves. Only its leaves refer to it, and no snapshot reads it.
 type region struct {
 	written written
+	total   total
 	leaves  int
 	end     []byte // the bound of the next leaf, or nil
 }
@@ -69,6 +70,7 @@ func (s *Store) joinRegion(l *leaf) {
 	moved := all[len(all)/2:]
 	right := &region{written: left.written, leaves: len(moved), end: left.end}
 	left.leaves -= len(moved)
+	left.total = total{}
 	left.end = moved[0].bound
 	for _, l := range moved {
 		l.region = right
@@ -80,6 +82,7 @@ func (s *Store) mergeMarks(left, gone *leaf) {
 	left.written.add(gone.written)
 	left.region.written.add(gone.written)
 	gone.region.leaves--
+	gone.forgetTotals()
 	if left.region == gone.region {
 		return
 	}
