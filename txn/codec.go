@@ -214,6 +214,22 @@ func (r *ReadReply) fields(c codec.Coder) []byte {
 	return c.End()
 }
 
+func (r *ValidateRequest) fields(c codec.Coder) []byte {
+	optional := c.StructWithOptional(2, r.Ownership != 0, r.Asks, r.Restore != 0)
+	codec.Uint(&c, &r.Nonce)
+	c.Nested(r.Work.fields)
+	if optional > 0 {
+		codec.Uint(&c, &r.Ownership)
+	}
+	if optional > 1 {
+		c.Bool(&r.Asks)
+	}
+	if optional > 2 {
+		codec.Uint(&c, &r.Restore)
+	}
+	return c.End()
+}
+
 func (r *ValidateReply) fields(c codec.Coder) []byte {
 	optional := c.StructWithOptional(3, len(r.Terms) > 0)
 	codec.Uint(&c, &r.Nonce)

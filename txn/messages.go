@@ -371,7 +371,7 @@ var (
 	TopologyReplyBody   = wire.Define[TopologyReply](wire.KindTopologyReply)
 	ReadRequestBody     = codec.Define(wire.KindRead, (*ReadRequest).fields)
 	ReadReplyBody       = codec.Define(wire.KindReadReply, (*ReadReply).fields)
-	ValidateRequestBody = wire.DefineWithTail[ValidateRequest](wire.KindValidate, 3)
+	ValidateRequestBody = codec.Define(wire.KindValidate, (*ValidateRequest).fields)
 	ValidateReplyBody   = codec.Define(wire.KindValidateReply, (*ValidateReply).fields)
 	OpenSessionBody     = wire.DefineWithTail[OpenSession](wire.KindOpenSession, 2)
 	SessionReplyBody    = wire.Define[SessionReply](wire.KindSessionReply)

@@ -113,6 +113,36 @@ func (r *ScanReply) Rest(q ScanRequest) ScanRequest {
 // NextKey returns the first key after key.
 func NextKey(key []byte) []byte { return append(append(make([]byte, 0, len(key)+1), key...), 0) }
 
+func (r *ScanRequest) fields(c codec.Coder) []byte {
+	optional := c.StructWithOptional(10, r.Ownership != 0, r.KeysOnly, r.Asks, r.Small, r.Restore != 0)
+	codec.Uint(&c, &r.Nonce)
+	c.Bytes(&r.Start)
+	c.Bytes(&r.End)
+	codec.Uint(&c, &r.Limit)
+	c.Bool(&r.Reverse)
+	codec.Int(&c, &r.Time)
+	c.Bool(&r.TimeOfDay)
+	c.Bool(&r.Copy)
+	c.Bool(&r.CountOnly)
+	c.Bool(&r.Linearizable)
+	if optional > 0 {
+		codec.Uint(&c, &r.Ownership)
+	}
+	if optional > 1 {
+		c.Bool(&r.KeysOnly)
+	}
+	if optional > 2 {
+		c.Bool(&r.Asks)
+	}
+	if optional > 3 {
+		c.Bool(&r.Small)
+	}
+	if optional > 4 {
+		codec.Uint(&c, &r.Restore)
+	}
+	return c.End()
+}
+
 func (p *Pair) fields(c codec.Coder) []byte {
 	c.Struct(4)
 	c.Bytes(&p.Key)
@@ -144,6 +174,6 @@ func (r *ScanReply) fields(c codec.Coder) []byte {
 
 // Message bodies.
 var (
-	ScanRequestBody = wire.DefineWithTail[ScanRequest](wire.KindScan, 5)
+	ScanRequestBody = codec.Define(wire.KindScan, (*ScanRequest).fields)
 	ScanReplyBody   = codec.Define(wire.KindScanReply, (*ScanReply).fields)
 )
