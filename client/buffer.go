@@ -152,8 +152,10 @@ func (b *buffer) recordScan(cur *cursor) {
 	b.valid = false
 }
 
-// recordPages records that a cursor has just fetched pages.
-func (b *buffer) recordPages(cur *cursor) { b.valid = cur.consistent }
+// recordPages is called when a cursor may have fetched pages.
+func (b *buffer) recordPages(cur *cursor) {
+	b.valid = cur.consistent && len(b.entries) == 0 && len(b.cursors) == 1
+}
 
 // needsValidation reports whether the shards must get the buffer before its transaction may end.
 // anyTimestamp means that the reads may show any one moment since the transaction began. If they
@@ -186,7 +188,7 @@ func (b *buffer) showsOneTimestamp() bool {
 	return b.hasRead() && span.Holds()
 }
 
-// isEmpty reports whether the next read is the first one. Only that may ask to be consistent.
+// isEmpty reports whether the next read is the first one. Only that can be valid by itself.
 func (b *buffer) isEmpty() bool { return len(b.entries) == 0 && len(b.cursors) == 0 }
 
 // hasRead reports whether the commit validates what the transaction has read.

@@ -53,10 +53,11 @@ func (t *Txn) openCursor(opts *ScanOptions) (*cursor, error) {
 func (t *Txn) prefetchPages(ctx context.Context, scans []private.Scan) error {
 	var pages []coordinator.Page
 	var cursors []*cursor
-	layout := t.c.conn.Layout()
+	layout, confirms := t.c.conn.Layout(), t.confirmsStep()
 	for i := range scans {
 		cur, err := t.c.newCursor((*ScanOptions)(&scans[i]), t.readTime)
 		if err == nil {
+			cur.request.Linearizable = confirms
 			err = cmp.Or(t.contention.beforeScan(ctx, &t.buffer, cur), cur.place(ctx))
 		}
 		if err != nil || cur.layout != nil && cur.layout != layout {

@@ -90,18 +90,10 @@ func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield 
 func (t *Txn) walk(ctx context.Context, opts *ScanOptions, part *scanPart, yield func(Pair, error) bool) (n int, _ error) {
 	cur := part.cursor
 	defer cur.close()
-	cur.reader = t
-	if t.contention.turn != nil && !part.local {
-		if t.failed = t.contention.beforeScan(ctx, &t.buffer, cur); t.failed != nil {
-			return 0, t.failed
+	if !part.local {
+		if err := t.beginScan(ctx, cur); err != nil {
+			return 0, err
 		}
-	}
-	if t.validates() && !part.local {
-		// If the transaction reads nothing else, the first pages can make a validation unnecessary.
-		if t.readOnly && t.isEmpty() {
-			cur.linearize()
-		}
-		t.recordScan(cur)
 	}
 	for ; opts.Limit <= 0 || n < opts.Limit; n++ {
 		pair, ok, err := t.next(ctx, part)
@@ -119,6 +111,23 @@ func (t *Txn) walk(ctx context.Context, opts *ScanOptions, part *scanPart, yield
 	return n, nil
 }
 
+// beginScan makes a cursor one of the reads of the transaction.
+func (t *Txn) beginScan(ctx context.Context, cur *cursor) error {
+	cur.reader = t
+	if t.contention.turn != nil {
+		if t.failed = t.contention.beforeScan(ctx, &t.buffer, cur); t.failed != nil {
+			return t.failed
+		}
+	}
+	if t.validates() {
+		if cur.rounds == 0 && t.confirmsStep() {
+			cur.linearize()
+		}
+		t.recordScan(cur)
+	}
+	return nil
+}
+
 // next returns the next key, from the shards or from the transaction itself. Its own entries have
 // precedence.
 func (t *Txn) next(ctx context.Context, part *scanPart) (pair Pair, ok bool, err error) {
@@ -127,15 +136,12 @@ func (t *Txn) next(ctx context.Context, part *scanPart) (pair Pair, ok bool, err
 		if err := t.check("scan", ""); err != nil {
 			return Pair{}, false, err
 		}
-		rounds := cur.rounds
 		stored, err := part.nextStored(ctx)
 		if err != nil {
 			t.failed = err
 			return Pair{}, false, err
 		}
-		if cur.rounds > rounds { // otherwise the loop may have read something else since
-			t.recordPages(cur)
-		}
+		t.recordPages(cur)
 		own, hasOwn := t.nextOwn(cur, stored)
 		switch {
 		case stored == nil && !hasOwn:

@@ -13,7 +13,8 @@ func TestScanMutants(t *testing.T) {
 	for _, name := range []string{"delete-follows-appender", "delete-lists-all"} {
 		mutant.Catch(t, name, "a scenario of client", func() string { return deletesBesideAppenders(t) })
 	}
-	for _, name := range []string{"second-page-is-consistent", "scan-forgets-reads", "update-ends-with-scan", "page-outlasts-read"} {
-		mutant.Catch(t, name, "a scenario of client", func() string { return misplacedValidation(t) })
+	for _, name := range []string{"second-page-is-consistent", "scan-forgets-reads", "scan-forgets-scans", "read-forgets-reads"} {
+		mutant.Catch(t, name, "a scenario of client", func() string { return missesAChangeBetweenSteps(t) })
 	}
+	mutant.Catch(t, "update-ends-with-scan", "a scenario of client", func() string { return misplacedValidation(t) })
 }

@@ -2,8 +2,10 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/anodekv/anode/client"
@@ -56,6 +58,9 @@ func misplacedValidation(t *testing.T) string {
 	for i := range 200 {
 		keys = append(keys, fmt.Sprint("b", i))
 	}
+	for i := range 700 {
+		keys = append(keys, fmt.Sprint("d", i))
+	}
 	put(t, db, keys...)
 	for _, c := range []struct {
 		name      string
@@ -64,10 +69,12 @@ func misplacedValidation(t *testing.T) string {
 	}{
 		{"one page", func(tx *client.Txn) { scan(ctx, tx, "a", func() {}) }, false},
 		{"an empty page", func(tx *client.Txn) { scan(ctx, tx, "c", func() {}) }, false},
-		{"two pages", func(tx *client.Txn) { scan(ctx, tx, "b", func() {}) }, true},
-		{"two scans", func(tx *client.Txn) { scan(ctx, tx, "a", func() {}); scan(ctx, tx, "c", func() {}) }, true},
-		{"a read before", func(tx *client.Txn) { _, _ = tx.Get(ctx, "b1"); scan(ctx, tx, "a", func() {}) }, true},
-		{"a read in the loop", func(tx *client.Txn) { scan(ctx, tx, "a", func() { _, _ = tx.Get(ctx, "b1") }) }, true},
+		{"two pages", func(tx *client.Txn) { scan(ctx, tx, "b", func() {}) }, false},
+		{"three pages", func(tx *client.Txn) { scan(ctx, tx, "d", func() {}) }, true},
+		{"two scans", func(tx *client.Txn) { scan(ctx, tx, "a", func() {}); scan(ctx, tx, "c", func() {}) }, false},
+		{"a read before", func(tx *client.Txn) { _, _ = tx.Get(ctx, "b1"); scan(ctx, tx, "a", func() {}) }, false},
+		{"a read in the loop", func(tx *client.Txn) { scan(ctx, tx, "a", func() { _, _ = tx.Get(ctx, "b1") }) }, false},
+		{"three reads before", func(tx *client.Txn) { _ = inSteps("b1", "b2", "b3")(ctx, tx); scan(ctx, tx, "a", func() {}) }, true},
 	} {
 		seen := f.requests(0)
 		err := db.View(ctx, func(_ context.Context, tx *client.Txn) error { c.view(tx); return nil })
@@ -86,14 +93,59 @@ func misplacedValidation(t *testing.T) string {
 	return ""
 }
 
-func TestOnlyASinglePageNeedsNoValidation(t *testing.T) {
-	if wrong := misplacedValidation(t); wrong != "" {
+// missesAChangeBetweenSteps lets two keys change together after a View has read the first one. Each
+// step by itself is linearizable.
+func missesAChangeBetweenSteps(t *testing.T) string {
+	f := newFake(t, 1)
+	db, other, ctx := f.open(), f.open(), within(t, patience)
+	var between []string // so that the keys are on two pages
+	for i := range 200 {
+		between = append(between, fmt.Sprint("b", i))
+	}
+	put(t, db, between...)
+	change := func(to string) error {
+		return other.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+			return errors.Join(tx.Put(ctx, "a", []byte(to)), tx.Put(ctx, "c", []byte(to)))
+		})
+	}
+	for _, steps := range []string{"get a,get c", "get a,scan c", "scan a,get c", "scan a,scan c", "scan "} {
+		var seen []string
+		err := errors.Join(change("old"), errorOf(db.Get(ctx, "a")))
+		note := func(key string, value []byte, failed error) {
+			if err = errors.Join(err, failed); key == "a" || key == "c" {
+				seen = append(seen, string(value))
+			}
+			if key == "a" && len(seen) == 1 {
+				err = errors.Join(err, change("new"))
+			}
+		}
+		failed := db.View(ctx, func(ctx context.Context, tx *client.Txn) error {
+			for step := range strings.SplitSeq(steps, ",") {
+				if key, gets := strings.CutPrefix(step, "get "); gets {
+					value, err := tx.Get(ctx, key)
+					note(key, value, err)
+					continue
+				}
+				for pair, err := range tx.Scan(ctx, client.ScanOptions{Prefix: step[len("scan "):]}) {
+					note(pair.Key, pair.Value, err)
+				}
+			}
+			return nil
+		})
+		if got := strings.Join(seen, " "); got != "old new new new" || errors.Join(err, failed) != nil {
+			return fmt.Sprintf("%s: has read %s: %v", steps, got, errors.Join(err, failed))
+		}
+	}
+	return ""
+}
+
+func TestAFewStepsAreValidatedOnlyAfterAChange(t *testing.T) {
+	if wrong := misplacedValidation(t) + missesAChangeBetweenSteps(t); wrong != "" {
 		t.Error(wrong)
 	}
 }
 
-// Each shard is first asked for its share of a limit. One that has all keys is asked again, and
-// its pages are validated.
+// Each shard is first asked for its share of a limit. One that has all keys is asked again.
 func TestAScanWithALimitAsksForShares(t *testing.T) {
 	const limit = 100
 	f := newFake(t, 4)
@@ -109,7 +161,7 @@ func TestAScanWithALimitAsksForShares(t *testing.T) {
 		if err != nil || !slices.EqualFunc(pairs, keys[:limit], func(p client.Pair, key string) bool { return p.Key == key }) {
 			t.Errorf("reverse %v: %v, %v", reverse, pairs, err)
 		}
-		if got := seen(); got[wire.KindScan] < 2 || got[wire.KindValidate] == 0 {
+		if got := seen(); got[wire.KindScan] < 2 {
 			t.Errorf("reverse %v: asked %v", reverse, got)
 		}
 		slices.Reverse(keys)
