@@ -16,6 +16,8 @@ const (
 	// MaxPageBytes bounds a page of a scan, unless it has a single larger pair. Small pages do not
 	// delay other requests for long.
 	MaxPageBytes = wire.MaxBody - 1024
+	// MaxEqualBytes bounds the value that a scan looks for, and so the time to compare a page.
+	MaxEqualBytes = 4096
 )
 
 // ScanRequest asks a leader for the keys Start <= k < End of its shard, in order, with their newest
@@ -49,6 +51,9 @@ type ScanRequest struct {
 	Asks    bool
 	Small   bool
 	Restore uint64
+	// Equal, if not empty, leaves out the pairs with other values. It has at most [MaxEqualBytes].
+	// Older servers ignore it.
+	Equal []byte
 }
 
 // Pair is a key with its value.
@@ -114,7 +119,7 @@ func (r *ScanReply) Rest(q ScanRequest) ScanRequest {
 func NextKey(key []byte) []byte { return append(append(make([]byte, 0, len(key)+1), key...), 0) }
 
 func (r *ScanRequest) fields(c codec.Coder) []byte {
-	optional := c.StructWithOptional(10, r.Ownership != 0, r.KeysOnly, r.Asks, r.Small, r.Restore != 0)
+	optional := c.StructWithOptional(10, r.Ownership != 0, r.KeysOnly, r.Asks, r.Small, r.Restore != 0, len(r.Equal) > 0)
 	codec.Uint(&c, &r.Nonce)
 	c.Bytes(&r.Start)
 	c.Bytes(&r.End)
@@ -139,6 +144,9 @@ func (r *ScanRequest) fields(c codec.Coder) []byte {
 	}
 	if optional > 4 {
 		codec.Uint(&c, &r.Restore)
+	}
+	if optional > 5 {
+		c.Bytes(&r.Equal)
 	}
 	return c.End()
 }

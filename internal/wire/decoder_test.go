@@ -70,7 +70,7 @@ func withoutEmptyTail(body any) []byte {
 			b = b[:len(b)-len(wire.AppendValue(nil, f.Addr().Interface()))]
 		case (name == "Withdrawal" || name == "Withdraw") && f.IsZero():
 			b = b[:len(b)-len(wire.AppendBytes(nil, make([]byte, f.Len())))]
-		case (name == "Parts" || name == "Reconfigure" || name == "Denial" || name == "Terms" || name == "Hot" || name == "Cache" && f.Kind() == reflect.Slice) && f.Len() == 0:
+		case (name == "Parts" || name == "Reconfigure" || name == "Denial" || name == "Terms" || name == "Hot" || name == "Equal" || name == "Cache" && f.Kind() == reflect.Slice) && f.Len() == 0:
 			b = b[:len(b)-len(wire.AppendBytes(nil, f.Bytes()))]
 		default:
 			return b

@@ -42,7 +42,7 @@ func (c *Coordinator) Scan(now wire.Time, token uint64, pages []Page) {
 		if body.Time != 0 || body.Copy {
 			rd.span = fastpath.Span{}
 		} else {
-			body.Asks = c.asks(now, req, body.Linearizable, len(body.Start)+len(body.End))
+			body.Asks = c.asks(now, req, body.Linearizable, len(body.Start)+len(body.End)+len(body.Equal))
 		}
 		req.Body = txn.ScanRequestBody.Append(req.Body, &body)
 		rd.consistent = rd.consistent && body.Linearizable // callers rely on it only for a first read

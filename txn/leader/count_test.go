@@ -69,3 +69,34 @@ func TestALeaderThatNoLongerLeadsDoesNotCount(t *testing.T) {
 		}
 	}
 }
+
+// A linearizable count names the last op that has changed its range, also if it was remembered.
+func TestACountNamesItsLastChange(t *testing.T) {
+	o := newOne(t)
+	o.want(o.status(wire.KindSubmit, submit(1, writes("a", "b"))), txn.StatusCommitted, "put")
+	o.want(o.status(wire.KindSubmit, submit(2, deletes("b"))), txn.StatusCommitted, "delete")
+	for range 2 {
+		page, _ := o.Leader.page(&txn.ScanRequest{CountOnly: true, Linearizable: true})
+		if page.Count != 1 || page.Changed != page.At.Op {
+			t.Errorf("%+v", page)
+		}
+	}
+}
+
+func TestAScanLooksForAValue(t *testing.T) {
+	o := newOne(t)
+	for i, value := range []string{"x", "xx", "x", "y", "x"} {
+		o.logAt(txn.Timestamp(1000+i), set(uint64(1+i), fmt.Sprint("k", i), value))
+	}
+	page, ok := o.scan(txn.ScanRequest{Equal: []byte("x"), Limit: 2})
+	if !ok || len(page.Pairs) != 2 || string(page.Pairs[1].Key) != "k2" || string(page.Next) != "k3" {
+		t.Errorf("%+v", page)
+	}
+	if page, _ := o.scan(txn.ScanRequest{Equal: []byte("x"), CountOnly: true}); page.Count != 3 {
+		t.Errorf("counted %+v", page)
+	}
+	o.do(wire.KindScan, txn.ScanRequestBody.Append(nil, &txn.ScanRequest{Equal: make([]byte, txn.MaxEqualBytes+1)}))
+	if bad := o.refusal(o.replies[len(o.replies)-1]); bad.Reason != txn.ReasonMalformed {
+		t.Errorf("a long value: %+v", bad)
+	}
+}

@@ -76,7 +76,7 @@ func (r *read) size() int {
 	}
 	if r.scan != nil {
 		size.Entries++
-		size.KeyBytes += len(r.scan.Start) + len(r.scan.End)
+		size.KeyBytes += len(r.scan.Start) + len(r.scan.End) + len(r.scan.Equal)
 	}
 	if r.watch != nil {
 		size.Entries++

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"slices"
@@ -34,6 +35,9 @@ func (l *Leader) scan(now wire.Time, from wire.Caller, body []byte) {
 	var bad *txn.Refusal
 	if err := txn.CheckBounds(m.Start, m.End); err != nil {
 		bad = participant.RefusalOf(err)
+	}
+	if len(m.Equal) > txn.MaxEqualBytes {
+		bad = participant.Malformed("a scan can look for a value of at most %d bytes", txn.MaxEqualBytes)
 	}
 	m.Linearizable = m.Linearizable && m.Time == 0 && !m.Copy
 	if m.Copy && bad == nil {
@@ -104,7 +108,7 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 	time, limit := cmp.Or(s.Time, mvcc.Now), cmp.Or(int(s.Limit), txn.MaxScanVisits)
 	visits, room := 0, txn.MaxPageBytes-pageBytes
 	hidden := l.mover.HiddenFrom(s)
-	if s.CountOnly && !s.Reverse && len(hidden) == 0 {
+	if s.CountOnly && !s.Reverse && len(s.Equal) == 0 && len(hidden) == 0 {
 		return count(page, l.state.Store().Count(start, end, time, txn.MaxScanVisits))
 	}
 	if !s.CountOnly {
@@ -114,10 +118,11 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 		if hidden.HasKey(key) {
 			v = mvcc.Version{Deleted: true}
 		}
+		wanted := !v.Deleted && (len(s.Equal) == 0 || bytes.Equal(v.Value, s.Equal))
 		if s.KeysOnly {
 			v.Value = nil
 		}
-		if !v.Deleted && !s.CountOnly {
+		if wanted && !s.CountOnly {
 			room -= pairBytes + len(key) + len(v.Value)
 		}
 		full := room < 0 && len(page.Pairs) > 0 || len(page.Pairs) == limit
@@ -130,7 +135,7 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 			page.Changed = max(page.Changed, v.At.Op) // also of a tombstone
 		}
 		switch {
-		case v.Deleted:
+		case !wanted:
 		case s.CountOnly:
 			page.Count++
 			page.Bytes += uint64(len(key) + len(v.Value))
