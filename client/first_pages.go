@@ -13,11 +13,11 @@ import (
 // up to manyPages if those were small.
 const fewPages, manyPages = 16, 100
 
-// firstPages has cursors with their first pages, by their options without a limit. They never move:
+// firstPages has cursors with their first pages, by their queries without a limit. They never move:
 // a scan takes a copy, and its transaction validates what that has passed.
-type firstPages map[ScanOptions]*cursor
+type firstPages map[private.Query]*cursor
 
-func (t linkedTxn) PrefetchPages(ctx context.Context, rest []private.Scan, limit int) error {
+func (t linkedTxn) PrefetchPages(ctx context.Context, rest []private.Query, limit int) error {
 	for n := fewPages; len(rest) > 0 && t.fetched < limit; {
 		part, before := rest[:min(n, len(rest))], t.fetched
 		if err := t.prefetchPages(ctx, part); err != nil && !hasKind(err, errMoved) {
@@ -29,33 +29,40 @@ func (t linkedTxn) PrefetchPages(ctx context.Context, rest []private.Scan, limit
 	return nil
 }
 
-func (t linkedTxn) HasPage(opts private.Scan) (fetched, enough bool) {
-	cur := t.bulk.firstPages[unlimited(opts)]
+func (t linkedTxn) HasPage(q private.Query) (fetched, enough bool) {
+	cur := t.bulk.firstPages[unlimited(q)]
 	return cur != nil, cur != nil && !slices.ContainsFunc(cur.shards, func(s shardCursor) bool {
-		return s.more && (opts.Limit <= 0 || len(s.pairs) < opts.Limit)
+		return s.more && (q.Limit <= 0 || len(s.pairs) < q.Limit)
 	})
 }
 
-func unlimited(o ScanOptions) ScanOptions {
-	o.Limit = 0
-	return o
+func unlimited(q private.Query) private.Query {
+	q.Limit = 0
+	return q
 }
 
-// openCursor returns a cursor at the beginning of a range.
-func (t *Txn) openCursor(opts *ScanOptions) (*cursor, error) {
-	if cur := t.bulk.firstPages[unlimited(*opts)]; cur != nil {
+// openCursor returns a cursor at the beginning of a query, with any prefetched pages.
+func (t *Txn) openCursor(ctx context.Context, q *private.Query) (cur *cursor, _ error) {
+	if err := t.check("scan", ""); err != nil {
+		return nil, err
+	}
+	if err := t.setReadTime(ctx, "scan", ""); err != nil {
+		return nil, err
+	}
+	if cur = t.bulk.firstPages[unlimited(*q)]; cur != nil {
 		return cur.clone(), nil
 	}
-	return t.c.newCursor(opts, t.readTime)
+	cur, t.failed = t.cursorOf(q)
+	return cur, t.failed
 }
 
 // prefetchPages gives up if slots move meanwhile.
-func (t *Txn) prefetchPages(ctx context.Context, scans []private.Scan) error {
+func (t *Txn) prefetchPages(ctx context.Context, queries []private.Query) error {
 	var pages []coordinator.Page
 	var cursors []*cursor
 	layout, confirms := t.c.conn.Layout(), t.confirmsStep()
-	for i := range scans {
-		cur, err := t.c.newCursor((*ScanOptions)(&scans[i]), t.readTime)
+	for i := range queries {
+		cur, err := t.cursorOf(&queries[i])
 		if err == nil {
 			cur.request.Linearizable = confirms
 			err = cmp.Or(t.contention.beforeScan(ctx, &t.buffer, cur), cur.place(ctx))
@@ -82,15 +89,16 @@ func (t *Txn) prefetchPages(ctx context.Context, scans []private.Scan) error {
 	}
 	bytes := 0
 	for i, cur := range cursors {
+		bytes += 2 * len(queries[i].Value)
 		for j := range cur.shards {
 			for _, pair := range replies[j].Pairs {
 				bytes += aheadKeyBytes + len(pair.Key) + len(pair.Value)
 			}
-			cur.shards[j].add(&replies[j])
+			cur.add(&cur.shards[j], &replies[j])
 		}
 		cur.rounds, replies = 1, replies[len(cur.shards):]
 		cur.span, cur.doubt = shown.span, shown.doubt
-		t.bulk.firstPages[unlimited(scans[i])] = cur
+		t.bulk.firstPages[unlimited(queries[i])] = cur
 	}
 	t.fetched += bytes
 	return t.bulk.charge(bytes)

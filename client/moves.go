@@ -131,6 +131,7 @@ func (c *cursor) place(ctx context.Context) (err error) {
 	if c.limited && len(shards) > 1 {
 		q.Limit = shareOf(q.Limit, len(shards))
 	}
+	c.count, c.bytes = 0, 0
 	c.layout, c.shards = l, make([]shardCursor, len(shards))
 	for i, g := range shards {
 		c.shards[i] = shardCursor{more: true, next: coordinator.Page{Shard: g, ScanRequest: q}}

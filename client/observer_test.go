@@ -89,7 +89,7 @@ func TestObserverSeesEveryOperation(t *testing.T) {
 		{"scan", func() error { _, err := db.Scan(ctx, client.ScanOptions{}); return err },
 			[]string{"scan", "scan/page"}}, // nothing has changed since the view
 		{"count", func() error { _, err := db.Count(ctx, ""); return err },
-			[]string{"count", "count/snapshot", "count/page"}},
+			[]string{"count", "count/page"}},
 		{"snapshot", func() error { _, err := db.Snapshot(ctx); return err }, []string{"snapshot"}},
 		{"transaction", func() error {
 			tx := db.Begin()

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -66,15 +67,8 @@ func (t *Txn) Scan(ctx context.Context, opts ScanOptions) iter.Seq2[Pair, error]
 
 // scan yields the pairs of a range, with copies in place of their shards.
 func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield func(Pair, error) bool) error {
-	if err := t.check("scan", ""); err != nil {
-		return err
-	}
-	if err := t.setReadTime(ctx, "scan", ""); err != nil {
-		return err
-	}
-	cur, err := t.openCursor(opts)
+	cur, err := t.openCursor(ctx, &private.Query{Scan: *opts})
 	if err != nil {
-		t.failed = err
 		return err
 	}
 	kept := t.rescans.of(opts)

@@ -18,3 +18,15 @@ func TestScanMutants(t *testing.T) {
 	}
 	mutant.Catch(t, "update-ends-with-scan", "a scenario of client", func() string { return misplacedValidation(t) })
 }
+
+func TestQueryMutants(t *testing.T) {
+	for name := range queryScenarios {
+		mutant.Catch(t, name, "a scenario of client", func() string { return playQuery(t, name) })
+	}
+	for _, name := range []string{"count-of-two-moments", "count-of-first-page"} {
+		mutant.Catch(t, name, "a scenario of client", func() string { return countsAtOnce(t) })
+	}
+	for _, name := range []string{"merge-passes-next-page", "reverse-merge-passes-next-page"} {
+		mutant.Catch(t, name, "a scenario of client", func() string { return mergesUnevenShards(t) })
+	}
+}

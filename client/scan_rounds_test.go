@@ -83,9 +83,8 @@ func misplacedValidation(t *testing.T) string {
 		}
 	}
 	err := db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
-		var err error
-		scan(ctx, tx, "a", func() { err = tx.Put(ctx, "a3", nil) })
-		return err
+		scan(ctx, tx, "a", func() {})
+		return tx.Put(ctx, "a3", nil)
 	})
 	if _, missing := db.Get(ctx, "a3"); err != nil || missing != nil {
 		return fmt.Sprintf("an update that scans one page: %v, %v", err, missing)
@@ -145,25 +144,48 @@ func TestAFewStepsAreValidatedOnlyAfterAChange(t *testing.T) {
 	}
 }
 
-// Each shard is first asked for its share of a limit. One that has all keys is asked again.
-func TestAScanWithALimitAsksForShares(t *testing.T) {
+// mergesUnevenShards scans keys of which one shard has far more than its share. The other shards
+// have keys before and after those.
+func mergesUnevenShards(t *testing.T) string {
 	const limit = 100
 	f := newFake(t, 4)
 	db, ctx := f.open(), within(t, patience)
-	var keys []string
+	keys := []string{f.keyAt(1, "k-")}
 	for i := range limit + 20 {
 		keys = append(keys, f.keyAt(0, fmt.Sprintf("k%03d-", i)))
 	}
+	keys = append(keys, f.keyAt(2, "kz"))
 	put(t, db, keys...)
 	for _, reverse := range []bool{false, true} {
 		seen := f.requests(0)
 		pairs, err := db.Scan(ctx, client.ScanOptions{Prefix: "k", Limit: limit, Reverse: reverse})
 		if err != nil || !slices.EqualFunc(pairs, keys[:limit], func(p client.Pair, key string) bool { return p.Key == key }) {
-			t.Errorf("reverse %v: %v, %v", reverse, pairs, err)
+			return fmt.Sprintf("reverse %v: %v, %v", reverse, pairs, err)
 		}
-		if got := seen(); got[wire.KindScan] < 2 {
-			t.Errorf("reverse %v: asked %v", reverse, got)
+		if got := seen(); got[wire.KindScan] != 2 {
+			return fmt.Sprintf("reverse %v: asked %v", reverse, got)
 		}
 		slices.Reverse(keys)
+	}
+	return ""
+}
+
+// Each shard is first asked for its share of a limit. One that has more is asked for the rest.
+func TestAScanWithALimitAsksForShares(t *testing.T) {
+	if wrong := mergesUnevenShards(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+// A page says where the next one begins. The scan ends before that, so it does not wait there.
+func TestAScanDoesNotAskBeyondItsLimit(t *testing.T) {
+	f := newFake(t, 4)
+	db, ctx := f.open(), within(t, patience)
+	keys := []string{f.keyAt(0, "ka"), f.keyAt(0, "kb"), f.keyAt(0, "kc"), f.keyAt(1, "kd"), f.keyAt(0, "ke")}
+	put(t, db, keys...)
+	seen := f.requests(0)
+	pairs, err := db.Scan(ctx, client.ScanOptions{Prefix: "k", Limit: 4}) // a share is three keys
+	if got := seen(); err != nil || len(pairs) != 4 || pairs[3].Key != keys[3] || got[wire.KindScan] != 1 {
+		t.Errorf("%v, asked %v, %v", pairs, got, err)
 	}
 }

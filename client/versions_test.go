@@ -32,7 +32,7 @@ func (endlessMemory) Add(int) error { return nil }
 // prefetchAt fetches the first page of a range in one shard, and returns its prefix.
 func (s *scene) prefetchAt(g int, tx *client.Txn) string {
 	prefix := "{" + s.keyAt(g, "k") + "}"
-	expect(private.Txn(tx).PrefetchPages(s.ctx, []private.Scan{{Prefix: prefix}}, txn.MaxReplyBytes) == nil)
+	expect(private.Txn(tx).PrefetchPages(s.ctx, []private.Query{{Scan: private.Scan{Prefix: prefix}}}, txn.MaxReplyBytes) == nil)
 	return prefix
 }
 

@@ -2,6 +2,7 @@ package private
 
 import (
 	"context"
+	"iter"
 	"time"
 
 	"github.com/anodekv/anode/txn"
@@ -31,11 +32,17 @@ type Large interface {
 	// Prefetch reads keys that the transaction will probably need. It leaves out keys whose values
 	// do not fit into one answer, and stops when the transaction has read limit bytes.
 	Prefetch(ctx context.Context, keys []string, limit int) error
-	// PrefetchPages is Prefetch for the first pages of scans. Later scans of the same ranges begin
-	// with these pages.
-	PrefetchPages(ctx context.Context, scans []Scan, limit int) error
-	// HasPage reports whether the first page of a scan is fetched, and whether it needs no other.
-	HasPage(scan Scan) (fetched, enough bool)
+	// PrefetchPages is Prefetch for the first pages of queries. Later queries that differ only in
+	// their limits begin with these pages.
+	PrefetchPages(ctx context.Context, queries []Query, limit int) error
+	// HasPage reports whether the first page of a query is fetched, and whether it needs no other.
+	HasPage(q Query) (fetched, enough bool)
+	// Count lets the shards count the keys of a range, which is validated like a scan. It does
+	// nothing and returns false if the transaction may have read or written a key there.
+	Count(ctx context.Context, of Scan) (n int64, counted bool, err error)
+	// Search returns the keys of a scan that have a value. The shards leave out the other keys. The
+	// limit only says how many keys the caller will probably take.
+	Search(ctx context.Context, in Scan, value []byte) iter.Seq2[string, error]
 	// Exist reports which keys exist. It reads only a bounded amount of their values.
 	Exist(ctx context.Context, keys []string) ([]bool, error)
 	// ReadVersions reads keys whose versions the commit must validate, and not only their values.
@@ -92,4 +99,11 @@ type Scan = struct {
 	Limit              int
 	Reverse            bool
 	KeysOnly           bool
+}
+
+// Query is a scan, a count or a search.
+type Query struct {
+	Scan
+	Counts, Searches bool
+	Value            string // of a search
 }

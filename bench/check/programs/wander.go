@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/anodekv/anode/bench/check"
@@ -118,7 +119,7 @@ func (t Tx) roam(ctx context.Context) error {
 	if t.w.Chance(0.15) {
 		private.Txn(t.Txn).SetMeter(boundless{})
 		private.Txn(t.Txn).SetRelated(func(string) string { return t.w.Keys.Key(Set, 0) + "/" })
-		steps = []func(context.Context) error{t.probeMembers, t.guessMember, t.scanPrefetched}
+		steps = []func(context.Context) error{t.probeMembers, t.guessMember, t.scanPrefetched, t.countMember}
 	}
 	for range 1 + t.w.Rand.IntN(3) {
 		t.w.pause(ctx)
@@ -224,11 +225,23 @@ func (t Tx) guessMember(ctx context.Context) error {
 func (t Tx) scanPrefetched(ctx context.Context) error {
 	o, universe := t.w.anyScan()
 	t.Record.Used(Use{Kind: UseScan, Prefix: o.Prefix})
-	if fetched, _ := private.Txn(t.Txn).HasPage(o); !fetched {
-		if err := private.Txn(t.Txn).PrefetchPages(ctx, []private.Scan{o}, prefetchBytes); err != nil {
+	if fetched, _ := private.Txn(t.Txn).HasPage(private.Query{Scan: o}); !fetched {
+		if err := private.Txn(t.Txn).PrefetchPages(ctx, []private.Query{{Scan: o}}, prefetchBytes); err != nil {
 			return err
 		}
 	}
 	_, err := t.scan(ctx, o, universe)
+	return err
+}
+
+// countMember lets the shards count the range of one key. If that is empty, the key is absent.
+func (t Tx) countMember(ctx context.Context) error {
+	key := t.w.anyMember()
+	prefix := key[:strings.LastIndex(key, "/")+1]
+	t.Record.Used(Use{Kind: UseScan, Prefix: prefix})
+	n, counted, err := private.Txn(t.Txn).Count(ctx, private.Scan{Prefix: prefix, Start: key, End: key + "\x00"})
+	if counted && n == 0 {
+		t.Record.Op(check.Read(key, check.Absent))
+	}
 	return err
 }

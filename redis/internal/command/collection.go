@@ -1,11 +1,8 @@
 package command
 
 import (
-	"iter"
-	"math"
 	"time"
 
-	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/redis/internal/encoding"
 )
 
@@ -24,7 +21,9 @@ type collection struct {
 	// stored means that the collection existed before the command.
 	stored  bool
 	changed bool
-	edits   sortedEdits
+	// namesOnly means that scans leave out the values.
+	namesOnly bool
+	edits     sortedEdits
 }
 
 // open returns the collection at a key.
@@ -93,26 +92,6 @@ func (o *collection) put(suffix string, value []byte) {
 func (o *collection) delete(suffix string) {
 	o.c.delete(o.elementKey(suffix))
 	o.changed = true
-}
-
-// scan returns the suffixes and values of the elements from start up to end. A limit of 0 is none.
-func (o *collection) scan(start, end string, reverse bool, limit int64) iter.Seq2[string, []byte] {
-	return func(yield func(string, []byte) bool) {
-		if !o.stored {
-			return
-		}
-		opts := client.ScanOptions{
-			Prefix: o.prefix, Start: o.elementKey(start), End: o.elementKey(end),
-			Reverse: reverse, Limit: int(min(limit, math.MaxInt32)),
-		}
-		o.c.rehearseScan(opts)
-		for pair, err := range o.pairs(opts) {
-			check(err)
-			if !yield(pair.Key[len(o.prefix):], pair.Value) {
-				return
-			}
-		}
-	}
 }
 
 // after returns the lowest suffix above all that begin with a letter.

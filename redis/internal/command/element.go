@@ -174,27 +174,43 @@ func sorted(t encoding.Type, elements []element) []element {
 }
 
 // sample returns n different random elements, or all. It chooses them from the elements that follow
-// a random hash. These are enough to even out the gaps between hashes.
+// a random hash. These are enough to even out the gaps between hashes. It reads them only up to
+// the last one that it takes.
 func (o *collection) sample(n int64) []element {
-	n = min(n, o.Count)
+	switch {
+	case n == 0:
+		return nil
+	case n >= o.Count:
+		return sorted(o.Type, o.whole(enough(o.allStored(), o.Count)))
+	}
+	size := min(max(4*n, smallCollection), o.Count)
+	o.c.foresee(size, 0)
+	chosen := rand.Perm(int(size))[:n]
+	needed := int64(slices.Max(chosen)) + 1
 	var pool []element
-	if size := max(4*n, smallCollection); size >= o.Count {
+	if size == o.Count {
 		pool = o.allStored()
 	} else {
 		start := encoding.AtHash(rand.Uint32())
-		pool = o.between(start, after(encoding.ByName), size)
-		if missing := size - int64(len(pool)); missing > 0 {
+		pool = o.between(start, after(encoding.ByName), needed)
+		if missing := needed - int64(len(pool)); missing > 0 {
 			pool = append(pool, o.between(encoding.ByName, start, missing)...)
 		}
 	}
-	if int64(len(pool)) < n {
+	pool = enough(pool, needed)
+	elements := make([]element, n)
+	for i, at := range chosen {
+		elements[i] = pool[at]
+	}
+	return o.whole(elements)
+}
+
+// enough returns elements, of which the root has promised n or more.
+func enough(elements []element, n int64) []element {
+	if int64(len(elements)) < n {
 		fail(errDamaged)
 	}
-	if n == o.Count {
-		return sorted(o.Type, o.whole(pool))
-	}
-	rand.Shuffle(len(pool), func(i, j int) { pool[i], pool[j] = pool[j], pool[i] })
-	return o.whole(pool[:n])
+	return elements
 }
 
 // draw returns n random elements, which may repeat.
@@ -228,7 +244,7 @@ func meanBytes(elements []element) (sum int) {
 // randomElements is HRANDFIELD, SRANDMEMBER and ZRANDMEMBER.
 func randomElements(c *call, t encoding.Type) {
 	if len(c.args) == 2 {
-		c.replyFirst(c.open(c.key(1), t).sample(1))
+		c.replyFirst(c.openFor(t, false).sample(1))
 		return
 	}
 	option := "withvalues"
@@ -244,11 +260,19 @@ func randomElements(c *call, t encoding.Type) {
 	if withValues && max(n, -n) > math.MaxInt64/2 {
 		fail("ERR value is out of range")
 	}
-	if o := c.open(c.key(1), t); n < 0 {
+	if o := c.openFor(t, withValues); n < 0 {
 		c.replyElements(t, o.draw(-n), withValues)
 	} else {
 		c.replyElements(t, o.sample(n), withValues)
 	}
+}
+
+// openFor opens the command's collection. Unless values is set, its scans leave out the values of
+// fields.
+func (c *call) openFor(t encoding.Type, values bool) *collection {
+	o := c.open(c.key(1), t)
+	o.namesOnly = t == encoding.Hash && !values
+	return o
 }
 
 // replyFirst replies with the name of the first element, or with null.

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"iter"
 	"slices"
 	"strings"
 
@@ -52,57 +51,39 @@ func (o *collection) allByName() []element {
 	return elements
 }
 
-// elements returns n elements of a list, from one end of their range. whole means that the caller
-// takes them all.
-func (l list) elements(first, n int64, end side, whole bool) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		if l.c.guesses != nil && (!whole || n <= maxByIndex) {
-			done, more := l.byIndex(first, n, end, yield)
-			if n -= done; !more || n <= 0 {
-				return
-			}
-			if end == front {
-				first += done
-			}
-		}
-		var limit int64
-		if whole {
-			limit = n
-		}
-		for _, value := range l.scan(l.at(first), l.at(first+n), end == back, limit) {
-			if !yield(value) {
-				return
-			}
-		}
-	}
-}
-
-// byIndex yields the first of [list.elements] for a script, and returns their number. Unlike a
-// scan, reads of their keys can be guessed, and also serve the later scripts of the transaction.
-func (l list) byIndex(first, n int64, end side, yield func([]byte) bool) (done int64, more bool) {
-	c := l.c
-	keyOf := func(i int64) string {
+// byIndex yields the first of some elements of a list for a script, from one end of their range. It
+// returns those that are left, or none if yield wants no more. Unlike a scan, reads of their keys
+// can be guessed, and also serve the later scripts of the transaction.
+func (l list) byIndex(all ranks, end side, yield func(position int64, value []byte) bool) (rest ranks) {
+	c, tx := l.c, private.Txn(l.c.tx)
+	positionOf := func(i int64) int64 {
 		if end == back {
-			i = n - 1 - i
+			return all.first + all.n - 1 - i
 		}
-		return l.elementKey(l.at(first + i))
+		return all.first + i
 	}
-	for ; done < min(n, maxByIndex); done++ {
-		key := keyOf(done)
-		if !private.Txn(c.tx).Known(key) {
+	var done int64
+	for ; c.guesses != nil && done < min(all.n, maxByIndex); done++ {
+		key := l.elementKey(l.at(positionOf(done)))
+		if !tx.Known(key) {
 			var keys []string
-			for i := done; i < min(n, done+fewKeys); i++ {
-				keys = append(keys, keyOf(i))
+			for i := done; i < min(all.n, done+fewKeys); i++ {
+				keys = append(keys, l.elementKey(l.at(positionOf(i))))
 			}
 			c.guess(keys)
-			if check(private.Txn(c.tx).Prefetch(c.ctx, keys, maxByIndexBytes)); !private.Txn(c.tx).Known(key) {
+			check(tx.Prefetch(c.ctx, keys, maxByIndexBytes))
+			if !tx.Known(key) {
 				break
 			}
 		}
 		values, err := c.tx.GetAll(c.ctx, key)
-		if check(err); values[0] != nil && !yield(values[0]) {
-			return done, false
+		check(err)
+		if values[0] != nil && !yield(positionOf(done), values[0]) {
+			return ranks{}
 		}
 	}
-	return done, true
+	if end == back {
+		return ranks{all.first, all.n - done}
+	}
+	return ranks{all.first + done, all.n - done}
 }

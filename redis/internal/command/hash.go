@@ -13,7 +13,7 @@ var hashCommands = []*Command{
 	{"hget", 3, 0, oneKey, func(c *call) { c.w.BulkOrNull(c.field(c.hash())) }},
 	{"hmget", -3, 0, oneKey, hmget},
 	{"hgetall", 2, 0, oneKey, hgetall},
-	{"hkeys", 2, 0, oneKey, func(c *call) { c.w.Strings(namesOf(c.fields())) }},
+	{"hkeys", 2, 0, oneKey, hkeys},
 	{"hvals", 2, 0, oneKey, hvals},
 	{"hexists", 3, 0, oneKey, func(c *call) { c.w.Bit(c.field(c.hash()) != nil) }},
 	{"hstrlen", 3, 0, oneKey, func(c *call) { c.w.Int(int64(len(c.field(c.hash())))) }},
@@ -84,6 +84,10 @@ func hgetall(c *call) {
 		c.w.BulkString(f.name)
 		c.w.Bulk(f.value)
 	}
+}
+
+func hkeys(c *call) {
+	c.w.Strings(namesOf(sorted(encoding.Hash, c.openFor(encoding.Hash, false).all())))
 }
 
 func hvals(c *call) {

@@ -76,7 +76,7 @@ func (c *call) keyspace(start string, opts client.ScanOptions) iter.Seq[listed] 
 func listKeys(c *call) {
 	var names []string
 	pattern := string(c.args[1])
-	for k := range c.keyspace(Literal(pattern), client.ScanOptions{}) {
+	for k := range c.keyspace(Literal(pattern), client.ScanOptions{KeysOnly: true}) {
 		if c.matches(pattern, k.name) {
 			c.load(len(k.name))
 			names = append(names, k.name)
@@ -127,7 +127,8 @@ func scan(c *call) {
 	cursor, o := c.cursor(1, 64), c.scanOptions(2)
 	var names []string
 	var next uint64
-	for k := range c.keyspace(Literal(o.pattern), client.ScanOptions{Start: c.position(cursor), Limit: int(o.count) + 1}) {
+	opts := client.ScanOptions{Start: c.position(cursor), Limit: int(o.count) + 1, KeysOnly: o.typeName == ""}
+	for k := range c.keyspace(Literal(o.pattern), opts) {
 		if o.count--; o.count < 0 {
 			next = c.newCursor(k.key)
 		} else if c.matches(o.pattern, k.name) && (o.typeName == "" || o.typeName == encoding.TypeOf(k.value).String()) {
@@ -161,7 +162,7 @@ func randomkey(c *call) {
 
 // firstKeys returns up to n keys of a range that the user may read.
 func (c *call) firstKeys(opts client.ScanOptions, n int) (keys []string) {
-	opts.Limit = n
+	opts.Limit, opts.KeysOnly = n, true
 	for k := range c.keyspace("", opts) {
 		keys = append(keys, k.key)
 	}
@@ -176,11 +177,22 @@ func dbsize(c *call) {
 		c.w.Int(total)
 		return
 	}
-	var total int64
-	for range c.keyspace("", client.ScanOptions{}) {
-		total++
+	total, counted, err := private.Txn(c.tx).Count(c.ctx, private.Scan(wholeDatabase(c.db)))
+	check(err)
+	if !counted {
+		for range c.keyspace("", client.ScanOptions{KeysOnly: true}) {
+			total++
+		}
 	}
 	c.w.Int(total)
+}
+
+// wholeDatabase returns the scan of the keys of a database.
+func wholeDatabase(db encoding.DB) client.ScanOptions {
+	if db == 0 {
+		return client.ScanOptions{Start: encoding.Escaped, KeysOnly: true}
+	}
+	return client.ScanOptions{Prefix: encoding.Prefix(db), KeysOnly: true}
 }
 
 // flush deletes strings and roots. It leaves elements to the clean-up, so it never tears a
@@ -190,11 +202,9 @@ func flush(c *call) {
 	if c.atMost(2); len(c.args) == 2 {
 		c.either(1, "sync", "async")
 	}
-	opts := client.ScanOptions{Start: encoding.Escaped}
+	opts := wholeDatabase(c.db)
 	if c.name == "flushall" {
-		opts.Start = encoding.Keys
-	} else if c.db != 0 {
-		opts = client.ScanOptions{Prefix: encoding.Prefix(c.db)}
+		opts = client.ScanOptions{Start: encoding.Keys, KeysOnly: true}
 	}
 	if c.tx == nil {
 		check(c.store.eachPage(c.ctx, opts, func(keys []string) error { return c.store.deleteAll(c.ctx, keys) }))
@@ -220,7 +230,7 @@ func keysOf(pairs iter.Seq2[client.Pair, error]) (keys []string, err error) {
 // eachPage calls fn with the keys of a range, a page at a time. It sees each key that exists for
 // the whole time.
 func (s *Store) eachPage(ctx context.Context, opts client.ScanOptions, fn func(keys []string) error) error {
-	for opts.Limit = pageKeys + 1; ; {
+	for opts.Limit, opts.KeysOnly = pageKeys+1, true; ; {
 		snapshot, err := s.db.Snapshot(private.Brief(ctx))
 		if err != nil {
 			return err

@@ -77,9 +77,19 @@ func (l list) slice(first, n int64) (values [][]byte) {
 			return [][]byte{value}
 		}
 	}
-	for value := range l.elements(first, n, front, true) {
+	add := func(_ int64, value []byte) bool {
 		l.c.load(len(value))
 		values = append(values, value)
+		return true
+	}
+	rest := ranks{first, n}
+	if n <= maxByIndex {
+		rest = l.byIndex(rest, front, add)
+	}
+	if rest.n > 0 {
+		for _, value := range l.scan(l.at(rest.first), l.at(rest.first+rest.n), false, rest.n) {
+			add(0, value)
+		}
 	}
 	if int64(len(values)) != n {
 		fail(errDamaged)
@@ -90,17 +100,21 @@ func (l list) slice(first, n int64) (values [][]byte) {
 // search returns the positions of up to n elements with a value. It looks at up to limit elements
 // from one end.
 func (l list) search(value []byte, end side, n, limit int64) (positions []int64) {
-	var seen int64
-	for v := range l.elements(0, l.Count, end, false) {
-		if bytes.Equal(v, value) {
-			l.c.load(0)
-			if end == back {
-				positions = append(positions, l.Count-1-seen)
-			} else {
-				positions = append(positions, seen)
-			}
-		}
-		if seen++; seen == limit || int64(len(positions)) == n {
+	add := func(position int64) (more bool) {
+		l.c.load(0)
+		positions = append(positions, position)
+		return int64(len(positions)) != n
+	}
+	rest := ranks{0, min(limit, l.Count)}
+	if end == back {
+		rest.first = l.Count - rest.n
+	}
+	rest = l.byIndex(rest, end, func(position int64, v []byte) bool { return !bytes.Equal(v, value) || add(position) })
+	if rest.n <= 0 {
+		return positions
+	}
+	for suffix := range l.suffixesWith(value, l.rangeOf(l.at(rest.first), l.at(rest.first+rest.n), end == back, n)) {
+		if !add(encoding.ParseIndex(suffix) - l.First) {
 			break
 		}
 	}

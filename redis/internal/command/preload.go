@@ -29,10 +29,10 @@ func (g *Guesses) Preload(ctx context.Context, db *client.Client, keys []string)
 	}
 	keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !private.Txn(g.tx).Known(key) })
 	values, err := g.tx.GetAll(ctx, keys...)
-	var scans []private.Scan
+	var scans []private.Query
 	for i, value := range values {
 		if root, ok := encoding.DecodeRoot(value); ok && isSmall(&root) {
-			scan := client.ScanOptions{Prefix: root.Elements(), Limit: 4 * smallCollection}
+			scan := private.Query{Scan: private.Scan{Prefix: root.Elements(), Limit: 4 * smallCollection}}
 			if fetched, _ := private.Txn(g.tx).HasPage(scan); !fetched && len(scan.Prefix) < encoding.MaxKeyBytes && db.ShardOf(scan.Prefix) == db.ShardOf(keys[i]) {
 				scans = append(scans, scan)
 			}
@@ -47,7 +47,7 @@ func (g *Guesses) Preload(ctx context.Context, db *client.Client, keys []string)
 // preloaded reports whether a scan of all elements needs no round trip.
 func (o *collection) preloaded() (enough bool) {
 	if o.c.guesses != nil && isSmall(&o.Root) {
-		_, enough = private.Txn(o.c.tx).HasPage(client.ScanOptions{Prefix: o.prefix})
+		_, enough = private.Txn(o.c.tx).HasPage(private.Query{Scan: private.Scan{Prefix: o.prefix}})
 	}
 	return enough
 }

@@ -34,7 +34,7 @@ var errUnread = errors.New("the command needs a round trip")
 type Rehearsal struct {
 	calls []rehearsed
 	keys  []string
-	scans []private.Scan
+	scans []private.Query
 }
 
 type rehearsed struct {
@@ -96,12 +96,12 @@ func (c *call) rehearseRead(keys []string) {
 	}
 }
 
-// rehearseScan ends a rehearsed command unless its transaction has all that a scan needs.
-func (c *call) rehearseScan(opts client.ScanOptions) {
+// rehearseScan ends a rehearsed command unless its transaction has all that a query needs.
+func (c *call) rehearseScan(q private.Query) {
 	if r := c.rehearsal; r != nil {
-		fetched, enough := private.Txn(c.tx).HasPage(opts)
-		if !fetched && !slices.Contains(r.scans[max(len(r.scans)-fewKeys, 0):], private.Scan(opts)) {
-			r.scans = append(r.scans, opts)
+		fetched, enough := private.Txn(c.tx).HasPage(q)
+		if !fetched && !slices.Contains(r.scans[max(len(r.scans)-fewKeys, 0):], q) {
+			r.scans = append(r.scans, q)
 		}
 		if !enough {
 			check(errUnread)

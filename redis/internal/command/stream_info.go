@@ -50,6 +50,9 @@ func (s *stream) describe() {
 	c := s.c
 	s.describeRoot(3)
 	c.labelInt("groups", s.Groups)
+	if s.Count > 0 {
+		s.prefetch(s.ends(s.Entries(), s.Oldest, s.Last)...)
+	}
 	for i, label := range []string{"first-entry", "last-entry"} {
 		c.w.BulkString(label)
 		if entries := s.slice(minID, maxID, i == 1, 1); len(entries) > 0 {

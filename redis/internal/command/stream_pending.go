@@ -78,6 +78,8 @@ func (g *group) replySummary() {
 		c.w.NullArray()
 		return
 	}
+	start, end := g.Names()
+	g.s.prefetch(append(g.s.ends(g.Deliveries(), minID, g.Highest), g.s.rangeOf(start, end, false, g.Consumers))...)
 	for _, from := range []side{front, back} {
 		found := false
 		for id := range g.s.byID(g.Deliveries(), minID, g.Highest, from, 1) {

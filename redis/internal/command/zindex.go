@@ -17,9 +17,11 @@ type indexShape struct {
 	scanned int64
 	// deleted is the highest number of members whose keys a removal of a range deletes by itself.
 	deleted int64
+	// counted is the size of the largest subtree whose members the shard counts without the index.
+	counted int64
 }
 
-var defaultShape = indexShape{run: 64, parts: 32, scanned: 4096, deleted: 1024}
+var defaultShape = indexShape{run: 64, parts: 32, scanned: 4096, deleted: 1024, counted: 1 << 15}
 
 // needsIndex reports whether a sorted set is too large to do without an index.
 func (s indexShape) needsIndex(members int64) bool { return members > 4*s.run }
@@ -73,13 +75,19 @@ func (z sortedSet) singleRun() *index {
 	return &index{z: z, shape: z.c.store.shape, top: top}
 }
 
-// index reads the top node and the log, in one round trip. The result includes the single changes
-// of this command, but not a range that it has hidden.
+// index returns the index with its top node.
 func (z sortedSet) index() *index {
 	x := z.singleRun()
-	if !z.Index.Exists {
-		return x
+	if z.Index.Exists {
+		x.loadTop()
 	}
+	return x
+}
+
+// loadTop reads the top node and the log, in one round trip. The index then includes the single
+// changes of this command, but not a range that it has hidden.
+func (x *index) loadTop() {
+	z := x.z
 	keys := []string{z.elementKey(encoding.AtNode(topNode))}
 	for i := range z.Index.Logged {
 		keys = append(keys, z.elementKey(encoding.AtLog(i)))
@@ -90,11 +98,13 @@ func (z sortedSet) index() *index {
 	}
 	x.pending = append(x.pending, z.edits.changes...).sorted()
 	x.decode(x.top, values[0])
-	return x
 }
 
 // load reads those of some nodes that are not loaded yet, in one round trip.
 func (x *index) load(nodes ...*subtree) {
+	if x.top.parts == nil {
+		x.loadTop()
+	}
 	var missing []*subtree
 	var keys []string
 	for _, t := range nodes {
@@ -126,23 +136,30 @@ func (x *index) decode(t *subtree, value []byte) {
 	}
 }
 
-// count returns the number of members of a subtree that are in an interval. It scans at most the
-// runs at the two ends.
+// count returns the number of members of a subtree that are in an interval. It looks at most at the
+// small subtrees or the runs at the two ends.
 func (x *index) count(t *subtree, in interval) (n int64) {
 	own := interval{max(t.start, x.z.floor()), t.end}
-	switch in = (interval{max(in.start, own.start), min(in.end, own.end)}); {
-	case in.start >= in.end:
+	in = interval{max(in.start, own.start), min(in.end, own.end)}
+	switch {
+	case in.start >= in.end, t.count == 0:
+		return 0
 	case in == own:
-		n = t.count
-	case t.id == 0:
+		return t.count
+	case t.id == 0, t.count <= x.shape.counted:
+		if n, counted := x.z.countAtShard(in); counted {
+			return n
+		}
+	}
+	if t.id == 0 {
 		for range x.z.scores(in, false, 0) {
 			n++
 		}
-	default:
-		x.load(t)
-		for _, p := range t.parts {
-			n += x.count(p, in)
-		}
+		return n
+	}
+	x.load(t)
+	for _, p := range t.parts {
+		n += x.count(p, in)
 	}
 	return n
 }
@@ -160,8 +177,8 @@ func (x *index) runOf(rank int64) *subtree {
 // storedCount returns the number of keys by score in an interval.
 func (z sortedSet) storedCount(in interval) int64 {
 	x := z.singleRun()
-	if x.shape.needsIndex(z.Count) {
-		x = z.index()
+	if z.Index.Exists && x.shape.needsIndex(z.Count) {
+		x.top.parts = nil // it is loaded if the shard does not count
 	}
 	return x.count(x.top, in)
 }

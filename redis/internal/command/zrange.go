@@ -105,6 +105,9 @@ func (c *call) interval(i int, by order, reverse bool) (sortedSet, interval) {
 	if !z.stored {
 		return z, names
 	}
+	if !z.Index.Hides {
+		z.prefetch(z.rangeOf(z.floor(), allScores.end, false, 1), z.rangeOf(z.floor(), allScores.end, true, 1))
+	}
 	if score := z.storedRanked(0, 1, false)[0].score; score == z.storedRanked(0, 1, true)[0].score {
 		return z, at(score)
 	}

@@ -21,7 +21,7 @@ type sortedEdits struct {
 	removalsChanged bool
 }
 
-// ranks are n members from a rank on.
+// ranks are n members, or elements of a list, from a rank on.
 type ranks struct{ first, n int64 }
 
 // of returns how many of them a subtree has.

@@ -201,6 +201,13 @@ func ParseName(suffix string) string { return suffix[min(len(suffix), len(ByName
 // AtIndex returns the suffix of the key of a list's element.
 func AtIndex(index int64) string { return ByIndex + bigEndian(uint64(index)^sign) }
 
+// ParseIndex is the inverse of [AtIndex].
+func ParseIndex(suffix string) int64 {
+	var b [8]byte
+	copy(b[:], suffix[len(ByIndex):])
+	return int64(binary.BigEndian.Uint64(b[:]) ^ sign)
+}
+
 // AtScore returns the suffix of the second key of a sorted set's member.
 func AtScore(score float64, name string) string { return ByScore + bigEndian(ordered(score)) + name }
 

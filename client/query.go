@@ -1,0 +1,64 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"iter"
+
+	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/txn"
+)
+
+// Counts and searches in a transaction. The shards look at the keys, and send only the result.
+
+// cursorOf returns a cursor at the beginning of a query.
+func (t *Txn) cursorOf(q *private.Query) (*cursor, error) {
+	opts := ScanOptions(q.Scan)
+	filters := q.Searches && q.Value != "" && len(q.Value) <= txn.MaxEqualBytes
+	if q.Searches && !filters { // the limit counts only the keys that are found
+		opts.Limit = 0
+	}
+	cur, err := t.c.newCursor(&opts, t.readTime)
+	if err != nil {
+		return nil, err
+	}
+	cur.request.CountOnly = q.Counts
+	if filters {
+		cur.request.Equal = []byte(q.Value)
+	}
+	return cur, nil
+}
+
+func (t linkedTxn) Count(ctx context.Context, of private.Scan) (n int64, counted bool, err error) {
+	cur, err := t.openCursor(ctx, &private.Query{Scan: of, Counts: true})
+	if err != nil {
+		return 0, false, err
+	}
+	if _, hasOwn := t.own.next(t.entries, cur); hasOwn || t.own.dropped {
+		return 0, false, nil
+	}
+	if err := t.beginScan(ctx, cur); err != nil {
+		return 0, false, err
+	}
+	if t.failed = cur.fetch(ctx); t.failed != nil { // without pairs it goes on to the end
+		return 0, false, t.failed
+	}
+	cur.ended = true
+	t.recordPages(cur)
+	return cur.count, true, nil
+}
+
+func (t linkedTxn) Search(ctx context.Context, in private.Scan, value []byte) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		cur, err := t.openCursor(ctx, &private.Query{Scan: in, Searches: true, Value: string(value)})
+		if err == nil {
+			// The scan also shows the keys of the transaction, and all keys of an older node.
+			_, err = t.walk(ctx, &ScanOptions{}, &scanPart{cursor: cur}, func(p Pair, _ error) bool {
+				return !bytes.Equal(p.Value, value) || yield(p.Key, nil)
+			})
+		}
+		if err != nil {
+			yield("", err)
+		}
+	}
+}
