@@ -97,7 +97,7 @@ func (cl *call) access() access {
 	switch cl.data.Name {
 	case "get", "mget", "exists", "strlen", "type", "ttl", "pttl", "hlen", "llen", "scard", "zcard", "xlen":
 		return readsKeys
-	case "hget", "hmget", "hexists", "hstrlen", "sismember", "smismember", "lindex", "zscore", "zmscore", "zrank", "zrevrank", "zcount":
+	case "hget", "hmget", "hexists", "hstrlen", "sismember", "smismember", "lindex", "zscore", "zmscore":
 		return readsFew
 	}
 	return readsElements
