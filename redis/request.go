@@ -333,6 +333,7 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request, unread *un
 			_, err = s.store.Run(ctx, tx, r.user, cl.db, cl.data, cl.args, r.w)
 			if err == nil {
 				r.computed = s.store.Replies.Note(r.computed, tx, cl.db, cl.data, cl.args, r.w, begin)
+				s.contended.noteLong(&cl, r.w.Buf[begin:])
 			}
 		case cl.eval != nil:
 			err = s.evaluate(ctx, tx, r.user, cl.eval, cl.args, cl.keys, r.w)

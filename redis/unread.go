@@ -11,7 +11,11 @@ import (
 )
 
 // Batches of several servers that read one counter pass one at a time. So after a conflict, a
-// server leaves such keys to their shards, which add and append without a read.
+// server leaves such keys to their shards, which add and append without a read. It does the
+// same with long strings, or each batch of appends would read and write all their bytes.
+
+// longString is the length from which on a string is left to its shard.
+const longString = 16 << 10
 
 // contendedKeys has the hashes of those keys. One stays until a shard has refused its steps, or
 // another takes its cell. A wrong answer costs only time.
@@ -96,6 +100,17 @@ func (u *unread) begin(tx *client.Txn, contended *contendedKeys, requests []*req
 	}
 	u.tx = tx
 	u.steps = command.Unread{}
+}
+
+// noteLong leaves the key of an APPEND that has just run to its shard, if its string is long.
+func (c *contendedKeys) noteLong(cl *call, reply []byte) {
+	if cl.data.Name != "append" || reply[0] != ':' {
+		return
+	}
+	length, _ := command.ParseInt(reply[1 : len(reply)-len("\r\n")])
+	if length >= longString {
+		c.add(stepKeys{cl.keys[0]: true})
+	}
 }
 
 func (u *unread) has(key string) bool { return u.keys[key] }

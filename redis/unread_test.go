@@ -91,3 +91,13 @@ func playLateRefusal(t testing.TB) {
 }
 
 func TestALateRefusalIsNotTheErrorOfOthers(t *testing.T) { playLateRefusal(t) }
+
+func TestAnAppendDoesNotReadALongString(t *testing.T) {
+	s := start(t, Config{})
+	c := s.dial()
+	c.do("SETRANGE k 20000 a", "20001", "APPEND k b", "20002", "APPEND short a", "1")
+	if long, short := s.readsOf(c, "APPEND k c", "20003"), s.readsOf(c, "APPEND short b", "2"); long != 1 || short != 2 {
+		t.Errorf("%d calls for a long string, and %d for a short one", long, short)
+	}
+	c.do("GETRANGE k 20000 -1", "abc", "DEL k", "1", "LPUSH k a", "1", "APPEND k b", "WRONGTYPE...")
+}
