@@ -3,6 +3,8 @@ package redis
 import (
 	"context"
 	"testing"
+
+	"github.com/anodekv/anode/redis/internal/encoding"
 )
 
 // readsOf returns how many calls of the SDK a dialogue takes.
@@ -57,6 +59,26 @@ var replyScenarios = map[string]func(s *testServer, c, other *testClient){
 		if s.readsOf(c, "HGET g a", "1") == 1 {
 			c.t.Fatal("the elements are not read again")
 		}
+	},
+	"reply-kept-before-validation": func(s *testServer, c, _ *testClient) {
+		// An element changes without its root. So it looks like the answer of a deposed leader.
+		stored, _ := s.db.Get(s.ctx, "h")
+		root, _ := encoding.DecodeRoot(stored)
+		set := func(value string) {
+			if err := s.db.Put(s.ctx, root.Elements()+encoding.AtName("a"), []byte(value)); err != nil {
+				c.t.Error(err)
+			}
+		}
+		reads := 0
+		s.before("get", func() bool {
+			reads++
+			if reads == 2 { // of the element
+				set("stale")
+				s.before("commit", func() bool { set("1"); return false })
+			}
+			return reads < 2
+		})
+		c.do("HMGET h a", "[1]")
 	},
 	"reply-ignores-protocol": func(_ *testServer, c, _ *testClient) {
 		c.do("HGETALL h", "[a 1]")
