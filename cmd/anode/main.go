@@ -105,7 +105,7 @@ have been made then, too.`,
 	root.SetVersionTemplate("anode {{.Version}}\n")
 	root.DisableSuggestions = true // see suggest
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
-	addGroup(root, "keys", "Data and backups:", append(keyCommands(), shellCommand())...)
+	addKeyCommands(root, append(keyCommands(), shellCommand)...)
 	addGroup(root, "nodes", "Nodes and clusters:", demoCommand(), setupCommand(), serveCommand(), redisCommand(), configCommand(),
 		doctorCommand(), statusCommand(), topCommand(), healthCommand(), offloadCommand(),
 		commitCommand(), recoverCommand(), nodeCommand(), rebalanceCommand(), userCommand())
@@ -124,13 +124,22 @@ func finishRoot(root *cobra.Command) *cobra.Command {
 	return root
 }
 
-// keyCommands returns the commands that `anode shell` takes, too.
-func keyCommands() []*cobra.Command {
-	return []*cobra.Command{
-		getCommand(), putCommand(), deleteCommand(), casCommand(), addCommand(), appendCommand(),
-		scanCommand(), countCommand(), watchCommand(),
-		txnCommand(), dumpCommand(), backupCommand(), restoreCommand(),
+// keyCommands returns the functions that make the commands that `anode shell` takes, too.
+func keyCommands() []func() *cobra.Command {
+	return []func() *cobra.Command{
+		getCommand, putCommand, deleteCommand, casCommand, addCommand, appendCommand,
+		scanCommand, countCommand, watchCommand,
+		txnCommand, dumpCommand, backupCommand, restoreCommand,
 	}
+}
+
+// addKeyCommands adds the group of the commands that some functions make.
+func addKeyCommands(root *cobra.Command, makers ...func() *cobra.Command) {
+	var commands []*cobra.Command
+	for _, newCommand := range makers {
+		commands = append(commands, newCommand())
+	}
+	addGroup(root, "keys", "Data and backups:", commands...)
 }
 
 // parentCommand returns a command that only has others below it, and shows its help.

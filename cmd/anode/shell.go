@@ -66,7 +66,7 @@ Exit codes:
 				return err
 			}
 			defer db.Close()
-			s := &shell{client: c, db: db, output: outputOf(cmd)}
+			s := &shell{client: c, db: db, output: outputOf(cmd), keyCommands: keyCommandsByName()}
 			if isTerminal(os.Stdin) && isTerminal(os.Stdout) {
 				return s.interact()
 			}
@@ -85,6 +85,9 @@ type shell struct {
 	client config.Client
 	db     *client.Client
 	output string
+	// keyCommands has the function that makes each command for keys.
+	keyCommands map[string]func() *cobra.Command
+
 	tx     *client.Txn // nil outside of transactions
 	failed bool        // tx is rolled back, and waits for commit or rollback
 }
@@ -207,7 +210,7 @@ func (s *shell) runOne(command statement.Command) error {
 		return fmt.Errorf("%s takes no arguments", words[0])
 	case own != nil:
 		return own()
-	case words[0] == "help" && (s.tx != nil || len(words) == 2 && !worksOutside(words[1]) &&
+	case words[0] == "help" && (s.tx != nil || len(words) == 2 && !s.worksOutside(words[1]) &&
 		slices.Contains(append([]string{"begin", "commit", "rollback", "exit"}, statement.Verbs...), words[1])):
 		_, err := fmt.Print(txnHelp)
 		return err
@@ -218,7 +221,7 @@ func (s *shell) runOne(command statement.Command) error {
 	case s.tx != nil && words[0] != "status":
 		return s.fail(s.runInTxn(command))
 	}
-	root := shellRoot()
+	root := s.rootFor(words[0])
 	if s.output != "text" && words[0] != "help" {
 		words = append([]string{words[0], "-o", s.output}, words[1:]...)
 	}
@@ -236,7 +239,7 @@ func (s *shell) runOne(command statement.Command) error {
 func (s *shell) unknown(name string) error {
 	meant := map[string]string{`\q`: "exit", "?": "help", "-h": "help", "--help": "help"}[name]
 	switch meant = cmp.Or(meant, statement.Nearest(name, s.commands(""))); {
-	case worksOutside(name):
+	case s.worksOutside(name):
 		return fmt.Errorf("%s does not work inside a transaction: enter 'help' to see what does", name)
 	case slices.Contains(statement.Verbs, name):
 		return fmt.Errorf("%s works only inside a transaction: enter 'begin' first", name)
@@ -247,8 +250,27 @@ func (s *shell) unknown(name string) error {
 }
 
 // worksOutside reports whether a command works outside of transactions, besides those of the shell.
-func worksOutside(name string) bool {
-	return slices.ContainsFunc(shellRoot().Commands(), func(c *cobra.Command) bool { return c.Name() == name })
+func (s *shell) worksOutside(name string) bool { return name == "status" || s.keyCommands[name] != nil }
+
+func keyCommandsByName() map[string]func() *cobra.Command {
+	byName := map[string]func() *cobra.Command{}
+	for _, newCommand := range keyCommands() {
+		byName[newCommand().Name()] = newCommand
+	}
+	return byName
+}
+
+// rootFor returns new commands for one line, because flags keep their values. To make all commands
+// takes much longer than a request, so a command for keys comes alone.
+func (s *shell) rootFor(name string) *cobra.Command {
+	root := shellRoot()
+	if newCommand := s.keyCommands[name]; newCommand != nil {
+		addKeyCommands(root, newCommand)
+	} else {
+		addKeyCommands(root, keyCommands()...)
+		root.AddCommand(statusCommand())
+	}
+	return finishRoot(root)
 }
 
 // txnHelp is what help prints inside a transaction, and for the commands that are only here.
@@ -263,7 +285,7 @@ get and delete take several keys. Further commands are
   exit                    drop the transaction, and leave the shell
 `
 
-// shellRoot returns the commands that a shell takes, besides those for transactions.
+// shellRoot returns the parent of the commands that a shell takes outside of transactions.
 func shellRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "anode",
@@ -272,9 +294,7 @@ func shellRoot() *cobra.Command {
 'help COMMAND' shows more about a command.`,
 	}
 	root.CompletionOptions.DisableDefaultCmd = true
-	addGroup(root, "keys", "Data and backups:", keyCommands()...)
-	root.AddCommand(statusCommand())
-	return finishRoot(root)
+	return root
 }
 
 // noInput is the standard input of commands in a shell.

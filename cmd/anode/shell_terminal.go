@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -149,9 +150,7 @@ func (s *shell) complete(out io.Writer, line string, at int) (string, int, bool)
 func (s *shell) commands(prefix string) []string {
 	all := []string{"begin", "commit", "rollback", "exit", "help", "status"}
 	if s.tx == nil {
-		for _, c := range shellRoot().Commands() {
-			all = append(all, c.Name())
-		}
+		all = slices.AppendSeq(all, maps.Keys(s.keyCommands))
 	} else {
 		all = append(all, statement.Verbs...)
 	}
