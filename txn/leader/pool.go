@@ -23,6 +23,9 @@ const (
 	maxPooledReads   = 256
 	maxPooledText    = 16 << 10
 
+	// maxPooledPairs bounds the list that is kept for the pages of scans.
+	maxPooledPairs = 1024
+
 	// arenaBytes is the size of the first buffer of an arena, and maxArenaBytes that of the
 	// largest: what is answered under load between two calls of Ready.
 	arenaBytes    = 4 << 10
@@ -38,6 +41,7 @@ type pool struct {
 	readRequest txn.ReadRequest
 	read        read
 	readReply   txn.ReadReply
+	pairs       []txn.Pair // empty, for the next page
 }
 
 // entryRequests are the requests and commands of the entry that is being applied. See
@@ -116,6 +120,13 @@ func (p *pool) putReadReply() {
 	values := p.readReply.Values
 	clear(values)
 	p.readReply = txn.ReadReply{Values: values[:0]}
+}
+
+func (p *pool) putPairs(pairs []txn.Pair) {
+	clear(pairs)
+	if cap(p.pairs) < cap(pairs) && cap(pairs) <= maxPooledPairs {
+		p.pairs = pairs[:0]
+	}
 }
 
 // batchPool keeps batches of reads with their buffers.

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"math"
-	"slices"
 
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/leader/concurrency"
 	"github.com/anodekv/anode/txn/mvcc"
+	"github.com/anodekv/anode/txn/mvcc/prefetch"
 	"github.com/anodekv/anode/txn/participant"
 )
 
@@ -18,8 +18,6 @@ const (
 	// the encoding adds to a pair.
 	pageBytes = txn.MaxBoundBytes + 64
 	pairBytes = 27
-	// usualPairs bounds the pairs for which a page has room from its beginning.
-	usualPairs = 128
 )
 
 func (l *Leader) scan(now wire.Time, from wire.Caller, body []byte) {
@@ -52,6 +50,7 @@ func (l *Leader) scan(now wire.Time, from wire.Caller, body []byte) {
 // page would be empty, the scan waits for the outcome.
 func (l *Leader) answerScan(r *read, w *waiter) {
 	page, blocked := l.page(r.scan)
+	defer l.pool.putPairs(page.Pairs)
 	if blocked != nil {
 		l.waitRead(r, w, concurrency.Event{Cause: concurrency.Key, Key: blocked})
 		return
@@ -111,9 +110,7 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 	if s.CountOnly && !s.Reverse && len(s.Equal) == 0 && len(hidden) == 0 {
 		return count(page, l.state.Store().Count(start, end, time, txn.MaxScanVisits))
 	}
-	if !s.CountOnly {
-		page.Pairs = slices.Grow(page.Pairs, min(int(s.Limit), usualPairs))
-	}
+	page.Pairs = l.pool.pairs
 	for key, v := range l.state.Store().Walk(start, end, time, s.Reverse) {
 		if hidden.HasKey(key) {
 			v = mvcc.Version{Deleted: true}
@@ -140,6 +137,7 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 			page.Count++
 			page.Bytes += uint64(len(key) + len(v.Value))
 		default:
+			prefetch.Bytes(v.Value)
 			page.Pairs = append(page.Pairs, txn.Pair{Key: key, Value: v.Value, Expires: v.Expires, Version: v.Time})
 		}
 	}
