@@ -20,8 +20,8 @@ type kernelReads struct {
 
 // cachedRead is the state of one request.
 type cachedRead struct {
-	// wanted means that it asks for an offer, and had that the kernel has had its answer.
-	wanted, had bool
+	// wanted means that it asks for an offer. For staysFast see [fastpath.Client.Offered].
+	wanted, staysFast bool
 	// source is the kernel that may answer it, or nil if it has no head.
 	source *fastpath.Source
 	// memory has the key, the head and the body of the first copy.
@@ -72,7 +72,7 @@ func (g *kernelReads) offered(req *request, from Target, r *txn.ReadReply) {
 		fate = fastpath.Passed
 	}
 	req.cached.wanted = false
-	req.cached.had = g.Offered(from.Replica, &terms.Members, r.Cache, fate)
+	req.cached.staysFast = g.Offered(from.Replica, &terms.Members, r.Cache, fate)
 }
 
 // onCachedReply handles the answer of a kernel. It counts like an answer of the process that names
@@ -102,7 +102,7 @@ func onCachedReply(now wire.Time, c *Coordinator, from Target, body []byte) {
 	g := req.shard
 	terms := fastpath.Terms{Unconfirmed: req.fast.question != 0, Saves: g.confirming.saves, Members: source.Members}
 	c.pool.opened, c.pool.terms = answer, terms.Append(c.pool.terms[:0])
-	req.cached.had = true
+	req.cached.staysFast = true
 	accepted, confirmed := c.accepts(now, req, from, wire.KindCachedReply, body, c.pool.terms)
 	if !accepted {
 		return

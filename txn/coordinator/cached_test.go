@@ -25,6 +25,7 @@ type kernelShard struct {
 	latest readcache.Generation
 	terms  fastpath.Terms
 	leased bool
+	sole   bool
 }
 
 func (s *kernelShard) BeginReads(wire.View, wire.Incarnation) (*readcache.Table, readcache.Generation, error) {
@@ -97,7 +98,7 @@ func (s *kernelShard) get() sentRead {
 
 // answer answers the last read as the leader's process, which has asked its followers itself.
 func (s *kernelShard) answer(had bool) {
-	offer := fastpath.Offer{Had: had, Leased: s.leased, Keys: s.cache.Offer(0).Bytes()}
+	offer := fastpath.Offer{Had: had, Leased: s.leased, Sole: s.sole, Keys: s.cache.Offer(0).Bytes()}
 	reply := txn.ReadReply{Nonce: s.c.nonce, Values: []txn.Value{cachedValue}, Applied: 9, Changed: cachedValue.At.Op, Terms: s.terms.Append(nil), Cache: offer.Append(nil)}
 	s.c.Step(s.now, Target{}, wire.KindReadReply, enc(&reply))
 	insist(s.c.IsComplete(s.token), "the answer of the process is not used")
@@ -240,6 +241,16 @@ var cachedRules = map[string]func(*kernelShard){
 				}
 			}
 			insist(s.c.paths.reads.Fast() == had, "slow reads, of which the kernel has the answer: %v; the fast path: %v", had, !had)
+		}
+	},
+	"sole-reader-takes-slow-path": func(s *kernelShard) {
+		for _, s.sole = range []bool{false, true} {
+			for range 20 {
+				s.get()
+				s.now = s.now.Add(10 * wire.Millisecond)
+				s.answer(false)
+			}
+			insist(s.c.paths.reads.Fast() == s.sole, "slow misses of the only client: %v; the fast path: %v", s.sole, !s.sole)
 		}
 	},
 }

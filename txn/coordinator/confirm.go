@@ -134,7 +134,7 @@ func (c *Coordinator) accepts(now wire.Time, req *request, from Target, kind wir
 	}
 	switch took := now.Sub(req.Begun()); {
 	case t.Saves == 0:
-	case req.cached.had:
+	case req.cached.staysFast:
 		c.paths.reads.TookCached(now, &req.shard.unqueued.reads, took, t.Saves)
 	default:
 		c.paths.reads.TookAt(now, &req.shard.unqueued.reads, took, t.Saves)

@@ -23,10 +23,13 @@ type Offer struct {
 	Had bool
 	// Leased means that the kernel also answers clients that do not ask the followers.
 	Leased bool
-	Keys   *[readcache.OfferBytes]byte
+	// Sole means that the leader's last offer went to the same client. So the slow path would share
+	// its messages with no other client.
+	Sole bool
+	Keys *[readcache.OfferBytes]byte
 }
 
-const flagHad, flagLeased = 1, 2
+const flagHad, flagLeased, flagSole = 1, 2, 4
 
 // Append appends the encoding of o to dst.
 func (o *Offer) Append(dst []byte) []byte {
@@ -37,6 +40,9 @@ func (o *Offer) Append(dst []byte) []byte {
 	if o.Leased {
 		flags |= flagLeased
 	}
+	if o.Sole {
+		flags |= flagSole
+	}
 	return append(append(dst, flags), o.Keys[:]...)
 }
 
@@ -45,7 +51,9 @@ func ParseOffer(b []byte) (o Offer, ok bool) {
 	if len(b) < 1+readcache.OfferBytes {
 		return o, false
 	}
-	return Offer{Had: b[0]&flagHad != 0, Leased: b[0]&flagLeased != 0, Keys: (*[readcache.OfferBytes]byte)(b[1:])}, true
+	o = Offer{Had: b[0]&flagHad != 0, Leased: b[0]&flagLeased != 0, Sole: b[0]&flagSole != 0}
+	o.Keys = (*[readcache.OfferBytes]byte)(b[1:])
+	return o, true
 }
 
 // An answer is the value of a key that exists, before it is sealed:

@@ -68,8 +68,9 @@ func (c *Client) Source(to wire.ReplicaID, asks, linearizable bool) *Source {
 }
 
 // Offered takes the answer of a leader's process to a read that has asked for an offer. It reports
-// whether the kernel would have answered, if it had been asked.
-func (c *Client) Offered(by wire.ReplicaID, members *Members, offer []byte, fate Fate) (had bool) {
+// whether the read speaks for the fast path, however long it has taken: the kernel would have
+// answered if it had been asked, or the client is the only one that misses.
+func (c *Client) Offered(by wire.ReplicaID, members *Members, offer []byte, fate Fate) (staysFast bool) {
 	o, ok := ParseOffer(offer)
 	if !ok || members.Size == 0 {
 		c.source = nil
@@ -85,7 +86,7 @@ func (c *Client) Offered(by wire.ReplicaID, members *Members, offer []byte, fate
 	}
 	c.leased = o.Leased
 	if !o.Had || fate == Expected {
-		return o.Had
+		return o.Had || o.Sole
 	}
 	if c.passed++; fate == Lost || c.passed > maxPassed {
 		c.pause = min(4*c.pause+3, maxCachePause)

@@ -85,9 +85,9 @@ func (r *Rule) TookAt(now wire.Time, shard *rtt.Unqueued, d, saves wire.Duration
 	r.count(now, r.distanceTo(shard), d, saves)
 }
 
-// TookCached records a read that the leader's kernel has answered, or could have. It counts as one
-// without a queue: the kernel answers only on the fast path, so the slow path would keep up the
-// load that has led to it.
+// TookCached records a read that the leader's kernel has answered, or could have, or a miss of its
+// only client. It counts as one without a queue: the kernel answers only on the fast path, so the
+// slow path would keep up the load that has led to it.
 func (r *Rule) TookCached(now wire.Time, shard *rtt.Unqueued, d, saves wire.Duration) {
 	shard.AddCall(now, d, slack(saves))
 	r.nearest.AddCall(now, d, slack(saves))

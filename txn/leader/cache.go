@@ -19,6 +19,8 @@ type readCache struct {
 	table *readcache.Cache // or nil
 	// basis is that of the entries while the table is active.
 	basis cacheBasis
+	// offeredTo is the client that has got the last offer.
+	offeredTo wire.Addr
 	// answer and encoded are memory for one answer to a read.
 	answer, encoded []byte
 }
@@ -121,6 +123,7 @@ func (c *readCache) offer(r *read, reply *txn.ReadReply) []byte {
 		return nil
 	}
 	offer := fastpath.Offer{Had: c.table.Has(id, key), Leased: l.now < l.fast.lease, Keys: keys.Bytes()}
+	offer.Sole, c.offeredTo = r.from.Addr == c.offeredTo, r.from.Addr
 	if offer.Had && r.cache == fastpath.Tried && readcache.Sampled(r.nonce) {
 		c.countHits(r, len(key)+len(v.Value))
 	}

@@ -112,6 +112,11 @@ var cacheScenarios = []struct {
 	rule, mutants string
 	play          func(*cachingShard)
 }{
+	{"an offer says whether the last one went to the same client", "every-reader-is-sole", func(o *cachingShard) {
+		o.Cache.offeredTo = bob
+		o.expect("sole after another client", o.read(o.plainRead()).Sole, false)
+		o.expect("sole again", o.read(o.plainRead()).Sole, true)
+	}},
 	{"an entry is the answer of the process, for one user", "", func(o *cachingShard) {
 		o.write(expiring(1<<50, cachedKey))
 		o.expect("had at first", o.read(o.plainRead()).Had, false)
