@@ -53,7 +53,7 @@ type access uint8
 const (
 	readsKeys     access = 1 << iota // and nothing else, in one round trip
 	readsFew                         // elements of one collection, in several round trips
-	readsElements                    // any number of them
+	readsElements                    // any number of them, or very many keys
 	writesBlindly
 	updates
 )
@@ -121,6 +121,9 @@ func (s *server) submit(requests []request, keys []string) {
 		defer func() { s.shares.release(shards, bytes, s.budget, requests[0].err == nil) }()
 	}
 	how := accessOf(requests)
+	if how == readsKeys && len(keys) > maxBatch { // it fills a transaction alone
+		how = readsElements
+	}
 	shard, oneShard := s.shardOf(keys)
 	// Such requests cannot conflict, so those of a whole shard can share a transaction.
 	if oneShard && (how == readsKeys || how == writesBlindly) && s.submitByShard(shardAccess{shard, how, bulky, ""}, requests, keys) {

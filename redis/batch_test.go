@@ -234,3 +234,16 @@ func TestPanicFailsOneCommand(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestAReadOfManyKeysJoinsNoBatch(t *testing.T) {
+	s := start(t, Config{})
+	c := s.dial()
+	resume := s.pause("get", c, "EXISTS"+strings.Repeat(" k", maxBatch+1))
+	s.batches.mu.Lock()
+	if n := len(s.batches.byShard); n > 0 {
+		t.Errorf("%d batches", n)
+	}
+	s.batches.mu.Unlock()
+	resume()
+	c.expect("0")
+}
