@@ -109,7 +109,7 @@ func (h *harness) fill(key string, n, step int) {
 	}
 }
 
-// wantCheapRanks compares the costs of commands on the set "large" with those on 1,000 members.
+// wantCheapRanks bounds the costs of commands on the set "large", and on 1,000 members.
 func (m *metered) wantCheapRanks(large, step int) {
 	m.fill("small", 1000, step)
 	forms := map[string]func(key string, n, i int) (line, reply string){
@@ -141,7 +141,13 @@ func (m *metered) wantCheapRanks(large, step int) {
 		}
 		a, b := measure("small", 1000), measure("large", large)
 		m.t.Logf("%d times %s: %+v at 1000 members, %+v at %d", times, name, a, b, large)
-		if a.keys < times || b.trips > 3*a.trips || b.keys > 3*a.keys || b.bytes > 3*a.bytes {
+		keys := 4 // a root, a score and nodes of the index, but no member
+		if name == "zrange" || name == "limit" {
+			keys = 100
+		} else if step == 0 && name == "count" {
+			keys += 2 // the first and the last member
+		}
+		if a.keys < times || max(a.trips, b.trips) > 7*times || max(a.keys, b.keys) > keys*times || max(a.bytes, b.bytes) > 6000*times {
 			m.t.Errorf("%s is too costly", name)
 		}
 	}
