@@ -34,6 +34,8 @@ var mistakes = []string{
 // The limit is so high that a change of all traces does not make the rarest one fail by chance.
 const mutantSeeds = 300
 
+// Only one of several hundred seeds notices cold-start-without-merge, so a scenario of package
+// paxos does.
 func TestMutants(t *testing.T) {
 	mutant.Catch(t, "exhausted-unfenced", "a cluster beyond its words", func() string {
 		if err := exhaustStateWord(); err != nil {
@@ -54,12 +56,6 @@ func TestMutants(t *testing.T) {
 		return ""
 	}))
 	mutant.Catch(t, "snapshot-loses-state", "two power cuts", func() string { return cutPowerTwice(t) })
-	mutant.Catch(t, "cold-start-without-merge", "power cuts in the simulator", mutant.Seeds(2*mutantSeeds, func(seed int64) string {
-		if _, err := (Mode{Power: true}).Run(seed, Cut{}); err != nil {
-			return err.Error()
-		}
-		return ""
-	}))
 	for name, script := range map[string]string{
 		"yes-not-held": "vote", "provisional-yes-is-final": "vote", "awaited-vote-is-final": "vote", "ring-is-disk": "vote",
 		"commit-not-held": "commit", "inquiry-not-held": "inquiry", "no-not-held": "answers", "window-ignored": "window",

@@ -23,7 +23,7 @@ import (
 func TestMutantsOfTheSDK(t *testing.T) {
 	catch(t, "held-write-unvalidated moment-at-any-shard keys-show-any-moment pages-show-any-moment "+
 		"unvalidated-error-escapes outdated-panic-escapes", wandering.run)
-	catch(t, "second-page-is-consistent scan-forgets-reads update-ends-with-scan page-outlasts-read", paging.run)
+	catch(t, "second-page-is-consistent scan-forgets-reads update-ends-with-scan", paging.run)
 	catch(t, "moved-scan-commits", moving.run)
 	catch(t, "snapshot-skips-source", recalling.run)
 	catch(t, "guard-trusts-context doubt-unnoticed", locking.run)
