@@ -49,11 +49,22 @@ func (t *Txn) openCursor(ctx context.Context, q *private.Query) (cur *cursor, _ 
 	if err := t.setReadTime(ctx, "scan", ""); err != nil {
 		return nil, err
 	}
-	if cur = t.bulk.firstPages[unlimited(*q)]; cur != nil {
-		return cur.clone(), nil
-	}
 	cur, t.failed = t.cursorOf(q)
+	if fetched := t.bulk.firstPages[unlimited(*q)]; fetched != nil && t.failed == nil {
+		return fetched.withLimitOf(cur), nil
+	}
 	return cur, t.failed
+}
+
+// withLimitOf returns a copy whose next pages are large enough for the limit of another cursor.
+func (c *cursor) withLimitOf(other *cursor) *cursor {
+	d := c.clone()
+	d.request.Limit, d.limited = other.request.Limit, other.limited
+	for i := range d.shards {
+		next := &d.shards[i].next
+		next.Limit = max(next.Limit, d.request.Limit)
+	}
+	return d
 }
 
 // prefetchPages gives up if slots move meanwhile.

@@ -52,7 +52,7 @@ func (t linkedTxn) Search(ctx context.Context, in private.Scan, value []byte) it
 	return func(yield func(string, error) bool) {
 		cur, err := t.openCursor(ctx, &private.Query{Scan: in, Searches: true, Value: string(value)})
 		if err == nil {
-			// The scan also shows the keys of the transaction, and all keys of an older node.
+			// The scan also shows the keys of the transaction, and is not always filtered.
 			_, err = t.walk(ctx, &ScanOptions{}, &scanPart{cursor: cur}, func(p Pair, _ error) bool {
 				return !bytes.Equal(p.Value, value) || yield(p.Key, nil)
 			})

@@ -232,3 +232,13 @@ func TestAnIndexCostsAQueueLittle(t *testing.T) {
 		}
 	}
 }
+
+// A range by name first fetches the lowest member, as a page of one key of the same range.
+func TestARangeByNameTakesOneFurtherPage(t *testing.T) {
+	m := startMetered(t)
+	m.fill("z", 200, 0) // the meter has no TCP for a larger page
+	c := m.costOf(1, func(int) (string, string) { return "zrangebylex z - +", member(0) + " * " + member(199) })
+	if c.trips > 4 { // the root, the two ends, the rest, and the commit
+		t.Errorf("%+v", c)
+	}
+}
