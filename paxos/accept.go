@@ -13,6 +13,8 @@ func (c *Core) stepAccept(m *Message) {
 	}
 	last := c.log.last()
 	switch {
+	case m.Op > last && !c.space.takes(c.now, len(m.Body), &c.cfg.Timing):
+		c.ignore(IgnoredNoRoom)
 	case m.Op > last+1:
 		c.reorder.keep(m.View, m.Op, last+1, m.Body)
 		c.ignore(IgnoredGap)
@@ -133,6 +135,9 @@ func (c *Core) askForGap(chosen Op) {
 		return
 	}
 	if last, _ := c.durable(); last < c.log.base {
+		return
+	}
+	if c.space.rests(c.now) {
 		return
 	}
 	c.detector.gapAt = c.now.Add(c.cfg.Timing.Retransmit / 4)

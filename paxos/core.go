@@ -37,6 +37,7 @@ type Core struct {
 	log     oplog
 	journal journalState
 	disk    ownDisk
+	space   ownSpace
 	reorder reorderBuffer // entries that arrived before their predecessors
 	// proposals are those that this replica has recorded as a follower in the view lastNormal.
 	proposals proposals

@@ -133,8 +133,10 @@ func (w *diskWait) overdue(now Time, unwritten Op) Op {
 // has not finished the last write, which ended at the op before.
 func (c *Core) askWriters(before Op) {
 	l := &c.lead
-	body := heartbeatBody.Append(nil, &Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Write: l.disks.asked,
-		Patience: c.presence.strain.patience.extra, Findings: c.fitness.Findings()})
+	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Write: l.disks.asked,
+		Patience: c.presence.strain.patience.extra, Findings: c.fitness.Findings()}
+	c.tellSpace(&hb)
+	body := heartbeatBody.Append(nil, &hb)
 	writers := c.members.bestFollowers(func(a, b ReplicaID) bool { return c.followers.onDisk(a) > c.followers.onDisk(b) })
 	if c.heldOnDisk() < before {
 		writers = c.members.others()

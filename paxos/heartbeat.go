@@ -3,6 +3,7 @@ package paxos
 import (
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/internal/wire/codec"
+	"github.com/anodekv/anode/paxos/fitness"
 )
 
 // Leadership: heartbeats and their echoes. A heartbeat shows the followers that the leader is
@@ -30,6 +31,9 @@ type leaderState struct {
 	heartbeatSent  Time
 	heartbeatTimes sendTimes
 
+	// resting has the followers without room that the last heartbeat has spared.
+	resting fitness.Set
+
 	queue queue // commands that wait for the window or the throttle
 	stall stall
 	disks diskWait
@@ -51,6 +55,7 @@ func (c *Core) resetLeader(heard Time) {
 
 func (c *Core) startLeading() {
 	c.resetLeader(c.now)
+	c.space.spared = false
 	c.lead.began, c.lead.heartbeatTimes = c.now, newSendTimes(nonceMemory)
 	if c.cfg.Timing.Lease > 0 && !c.members.alone() {
 		c.leases.start(c.cfg.Limits.Window)
@@ -80,7 +85,9 @@ func (c *Core) tickLeading() {
 	}
 	for _, r := range c.members.others() {
 		after, bodies := c.followers.overdue(c.now, r, &c.log)
-		c.resend(r, after, bodies)
+		if !c.lead.resting.Has(r) {
+			c.resend(r, after, bodies)
+		}
 	}
 }
 
@@ -135,6 +142,7 @@ func (c *Core) sendHeartbeat() {
 	hb.Patience = c.presence.strain.patience.extra
 	hb.Odd = c.followers.odd()
 	hb.Findings = c.fitness.Findings()
+	c.tellSpace(&hb)
 	c.fitness.Sent(c.now, l.nonce)
 	if hb.Patience > 0 {
 		c.fitness.Busy(c.now)
@@ -150,6 +158,7 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 	if m.View < c.promised && c.status != Recovering {
 		c.sendAnswer(m.Sender, 0) // tell an old leader that it was replaced
 	}
+	c.learnSpace(m, hb)
 	if c.joinOffered(m, hb.Start) || !c.fromLeader(m) {
 		return
 	}
@@ -178,10 +187,12 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 
 // echo answers the heartbeat with a nonce.
 func (c *Core) echo(nonce uint64) {
+	room, later := c.space.report(c.now)
 	c.claim(wire.KindEcho, echoBody.Append(nil, &Echo{
 		Nonce: nonce, Lease: c.cfg.Timing.Lease, Wall: c.clocks.wall(c.cfg.Self, c.now), MemoryLimit: c.memoryLimit, Level: c.cfg.Levels.offered(),
 		Async: c.cfg.async(), OnDisk: c.heldOnDisk(), Behind: !c.presence.lag.inStep,
 		Applied: c.digests.last.op, Digest: c.digests.last.sum, Report: c.fitness.Report(c.now),
+		DiskRoom: room, LaterRoom: later,
 	}))
 }
 
@@ -220,7 +231,7 @@ func (c *Core) stepEcho(m *Message, e *Echo) {
 // second for each shard. A field that is added to one of these types must be added here, too.
 
 func (h *Heartbeat) fields(c codec.Coder) []byte {
-	c.Struct(9)
+	optional := c.StructWithOptional(9, h.Spared != 0, h.DataBytes != 0)
 	codec.Uint(&c, &h.Nonce)
 	codec.Uint(&c, &h.Start)
 	codec.UintList(&c, &h.Vector)
@@ -230,11 +241,17 @@ func (h *Heartbeat) fields(c codec.Coder) []byte {
 	codec.Int(&c, &h.Patience)
 	codec.Uint(&c, &h.Odd)
 	c.Nested(h.Findings.Fields)
+	if optional > 0 {
+		codec.Uint(&c, &h.Spared)
+	}
+	if optional > 1 {
+		codec.Int(&c, &h.DataBytes)
+	}
 	return c.End()
 }
 
 func (e *Echo) fields(c codec.Coder) []byte {
-	c.Struct(11)
+	optional := c.StructWithOptional(11, e.DiskRoom != 0, e.LaterRoom != 0)
 	codec.Uint(&c, &e.Nonce)
 	codec.Int(&c, &e.Lease)
 	codec.Int(&c, &e.Wall)
@@ -246,5 +263,11 @@ func (e *Echo) fields(c codec.Coder) []byte {
 	codec.Uint(&c, &e.Applied)
 	codec.Uint(&c, &e.Digest)
 	c.Nested(e.Report.Fields)
+	if optional > 0 {
+		codec.Int(&c, &e.DiskRoom)
+	}
+	if optional > 1 {
+		codec.Int(&c, &e.LaterRoom)
+	}
 	return c.End()
 }

@@ -29,6 +29,7 @@ const (
 	IgnoredArriving
 	IgnoredOtherLayout
 	IgnoredUnknownLevel
+	IgnoredNoRoom
 	reasons
 )
 
@@ -40,7 +41,7 @@ var reasonNames = [reasons]string{
 	IgnoredAboveLast: "above the last op", IgnoredStaleNonce: "stale nonce", IgnoredHasLeader: "sender has a leader",
 	IgnoredSilent: "leader is silent", IgnoredOldEpoch: "old epoch", IgnoredFutureEpoch: "future epoch",
 	IgnoredArriving: "what it asks for is on its way", IgnoredOtherLayout: "other layout",
-	IgnoredUnknownLevel: "unknown feature level",
+	IgnoredUnknownLevel: "unknown feature level", IgnoredNoRoom: "no disk space",
 }
 
 func (r Reason) String() string { return nameOf("Reason", r, reasonNames[:]) }

@@ -198,6 +198,9 @@ func (c *Core) copyChosen(from *contact) {
 	if from == nil || c.level.unknown != 0 {
 		return
 	}
+	if c.conf.learner() && c.space.short(c.now) { // no majority needs it yet
+		return
+	}
 	if from.name != l.source || !c.xfer.runs(Learn) {
 		c.xfer.reset()
 		c.beginCopy()

@@ -47,6 +47,10 @@ type Heartbeat struct {
 	Odd uint16
 	// Findings name the members that would serve badly.
 	Findings fitness.Findings
+	// Spared has the followers that need not store entries if they have no room, see space.go.
+	// DataBytes is the size of the leader's data.
+	Spared    fitness.Set
+	DataBytes int64
 }
 
 // Echo answers a [Heartbeat]. Only a follower in status Normal in that view sends it. Header.Op is
@@ -72,6 +76,8 @@ type Echo struct {
 	Digest  uint64
 	// Report says how well the sender would serve.
 	Report fitness.Report
+	// DiskRoom and LaterRoom are those of the sender's [Space]; 0 is no limit.
+	DiskRoom, LaterRoom int64
 }
 
 // Ask asks whether the receiver has a leader. It binds nobody, and has the purpose of Raft's

@@ -40,6 +40,10 @@ type Presence struct {
 	InStepAt Time
 	// Unsaved: the replica acknowledges nothing until its disk has a snapshot, or has caught up.
 	Unsaved bool
+	// Rests: the replica stores no entries, because its disk has no room for them.
+	// Resting has the followers of a leader that say so.
+	Rests   bool
+	Resting fitness.Set
 	// Copy is what this replica receives to catch up.
 	Copy CopyProgress
 	// Outrun: this replica leads, and one that copies its state is too slow for the writes.
@@ -175,6 +179,7 @@ func (c *Core) Presence() Presence {
 	}
 	held, ok := c.durable()
 	out.Unsaved = c.journal.lags || !ok || held < c.log.base
+	out.Rests, out.Resting = !c.leads() && c.space.rests(c.now), c.lead.resting
 	out.Copy = c.xfer.progress(c.now, p.bound(&c.cfg.Timing))
 	out.Unheard = out.Led && ok && c.fitness.Unheard()
 	if out.CutOff = c.follows() && !out.Led && c.detector.othersLed.convince(c.now, c.cfg.Timing.Election); out.CutOff {

@@ -1,6 +1,9 @@
 package paxos
 
 import (
+	"cmp"
+	"math"
+
 	"github.com/anodekv/anode/internal/rtt"
 	"github.com/anodekv/anode/internal/wire"
 )
@@ -55,6 +58,7 @@ type progress struct {
 	level       wire.Level
 	diskOp      Op
 	diskAsAcked bool
+	room, later int64
 
 	verdict verdict
 
@@ -135,6 +139,7 @@ func (t *tracker) echo(now Time, r ReplicaID, e *Echo, sent Time, last Op) {
 	}
 	p.echoed, p.memoryLimit, p.level = max(p.echoed, e.Nonce), e.MemoryLimit, e.Level
 	p.diskOp, p.diskAsAcked = max(p.diskOp, min(e.OnDisk, last)), !e.Async
+	p.room, p.later = e.DiskRoom, e.LaterRoom
 	t.measureQuorum(now)
 }
 
@@ -171,6 +176,13 @@ func (t *tracker) acked(r ReplicaID) Op { return t.all[r].acked }
 func (t *tracker) level(r ReplicaID) wire.Level { return t.all[r].level }
 
 func (t *tracker) memoryLimit(r ReplicaID) int64 { return t.all[r].memoryLimit }
+
+func (t *tracker) hasEchoed(r ReplicaID) bool { return t.all[r].echoed > 0 }
+
+// room and laterRoom return what a follower has reported of its disk, or no limit.
+func (t *tracker) room(r ReplicaID) int64 { return cmp.Or(max(t.all[r].room, 0), math.MaxInt64) }
+
+func (t *tracker) laterRoom(r ReplicaID) int64 { return cmp.Or(max(t.all[r].later, 0), math.MaxInt64) }
 
 // onDisk returns the last op that a follower counts towards the disk op.
 func (t *tracker) onDisk(r ReplicaID) Op {

@@ -31,7 +31,7 @@ func (c *Core) Record(now Time, p ir.Proposal) bool {
 	c.agenda.openLog()
 	c.now = now
 	p.Time = c.level.recordedAt(c.clocks.wall(c.cfg.Self, now))
-	return c.records() && c.proposals.add(now, &c.log, p)
+	return c.records() && !c.space.short(now) && c.proposals.add(now, &c.log, p)
 }
 
 // recordedAt returns the time of a proposal that is recorded when the wall clock shows wall. It is
@@ -93,7 +93,7 @@ func (c *Core) offloadsProposals() bool {
 // with [Core.Forward]. A replica that copies the log learns first what the log has.
 func (c *Core) Overdue(now Time) []ir.Proposal {
 	c.now = now
-	if !c.follows() || c.xfer.active() {
+	if !c.follows() || c.xfer.active() || c.space.rests(now) {
 		return nil
 	}
 	return c.proposals.overdue(now)

@@ -88,6 +88,9 @@ func (r *receiver) complete() bool { return r.have() >= r.need }
 // reaches reports whether the copy has the entries up to op.
 func (r *receiver) reaches(op Op) bool { return r.have() >= op }
 
+// copiedBytes returns the size of the entries that this attempt has copied.
+func (r *receiver) copiedBytes() int { return r.bytes }
+
 // snapshotBytes returns how much of a snapshot has arrived.
 func (r *receiver) snapshotBytes() int64 { return int64(r.snapshot.offset) }
 

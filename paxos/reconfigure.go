@@ -63,7 +63,7 @@ func (c *Core) unready(names []string) []string {
 }
 
 // leadChange lets a leader change the members, or transfer the leadership, as the metadata wants
-// it. A degraded leader transfers the leadership first.
+// it. A leader that has no room, or is degraded, transfers the leadership first.
 func (c *Core) leadChange() {
 	d := c.cfg.Metadata
 	drained := func() bool {
@@ -71,11 +71,18 @@ func (c *Core) leadChange() {
 		return c.pause.drained(c.now, c.lastNormal, idle, c.RoundTrip(), &c.cfg.Timing)
 	}
 	fitter, degraded := c.fitness.Successor(c.now, func(r ReplicaID) bool { return c.present(r) && c.presence.behindSince[r] == 0 })
+	degraded = degraded && !c.lead.resting.Has(fitter)
+	roomier, short := c.roomier()
 	switch {
 	case c.lead.sealed != nil && c.leads() && !c.lead.silent:
 		c.leadSealed(c.lead.sealed)
 		return
 	case !c.serving():
+		return
+	case short:
+		if drained() {
+			c.handOver(roomier)
+		}
 		return
 	case degraded:
 		if drained() {
@@ -91,6 +98,9 @@ func (c *Core) leadChange() {
 	}
 	next, preferred := c.conf.planned(), c.conf.preferredLeader(c.now.Sub(c.presence.since))
 	if preferred != nil && !d.Urgent && c.fitness.Avoids(c.conf.numberOf(preferred[0])) {
+		preferred = nil
+	}
+	if preferred != nil && c.short().Has(c.conf.numberOf(preferred[0])) { // it would not stay
 		preferred = nil
 	}
 	if !c.conf.isStep(next) {

@@ -16,6 +16,9 @@ func (c *Core) startTransfer(purpose Purpose, source ReplicaID, view View, need 
 		c.out.Differs = true
 		return
 	}
+	if c.space.rests(c.now) {
+		return
+	}
 	c.detector.heard = c.now
 	c.xfer.begin(purpose, source, view, c.log.chosen, need, &c.cfg.Timing)
 	c.proceed()
@@ -26,6 +29,8 @@ func (c *Core) proceed() {
 	switch {
 	case c.xfer.runs(Learn):
 		c.takeChosen()
+	case !c.fencing && !c.space.takes(c.now, c.xfer.copiedBytes(), &c.cfg.Timing):
+		c.xfer.reset()
 	case !c.xfer.complete():
 		c.fetch()
 	case !c.xfer.runs(Extend):

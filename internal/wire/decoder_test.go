@@ -64,7 +64,7 @@ func withoutEmptyTail(body any) []byte {
 			(name == "Stable" || name == "Written" || name == "Announced") && f.Len() == 0,
 			name == "Versions" && (f.IsZero() || f.Kind() == reflect.Slice && f.Len() == 0):
 			b = b[:len(b)-1]
-		case slices.Contains([]string{"Undecidable", "Bind", "Stranded", "Awaits", "Capped", "Backdated"}, name) && f.IsZero():
+		case slices.Contains([]string{"Undecidable", "Bind", "Stranded", "Awaits", "Capped", "Backdated", "Spared", "DataBytes", "DiskRoom", "LaterRoom"}, name) && f.IsZero():
 			b = b[:len(b)-1]
 		case name == "Gate" && f.IsZero():
 			b = b[:len(b)-len(wire.AppendValue(nil, f.Addr().Interface()))]

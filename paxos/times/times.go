@@ -129,6 +129,9 @@ const (
 	DiskPatience = wire.Second
 	// SaveEvery is how often to try again to save a promise.
 	SaveEvery = 250 * wire.Millisecond
+	// WantedElections is for how many election timeouts a replica waits for the room that an entry
+	// or a copy has lacked. Then it tries again, because a snapshot may be smaller by now.
+	WantedElections = 50
 	// JournalEvery is how often to try again to write to a journal without room.
 	JournalEvery = 5 * wire.Millisecond
 	// ShortPause is for how long datagrams are left in the transport while the journal has no room.

@@ -164,6 +164,9 @@ func (r *Replica) usable() Offloads {
 	if r.offload.proof.ack.off {
 		on &^= OffloadAck
 	}
+	if r.cfg.ShortOfSpace != nil && r.cfg.ShortOfSpace() {
+		on &^= OffloadAck
+	}
 	return on
 }
 

@@ -1,0 +1,15 @@
+//go:build mutants
+
+package paxos
+
+import (
+	"testing"
+
+	"github.com/anodekv/anode/internal/testutil/mutant"
+)
+
+func TestMutantSpace(t *testing.T) {
+	for name, story := range spaceStories {
+		mutant.Catch(t, name, "a short disk in paxos", func() string { return story(t) })
+	}
+}
