@@ -318,7 +318,8 @@ const (
 	// ReasonUnproven: the outcome does not prove that it comes from the coordinator of the
 	// transaction.
 	ReasonUnproven
-	// ReasonOutOfMemory: a node has no room for more data. Detail names the node and what to do.
+	// ReasonOutOfMemory: a node has no room for more data, in its memory or on its disk. Detail
+	// names the node and what to do.
 	// Retrying does not help, but deleting data does.
 	ReasonOutOfMemory
 	// ReasonDataLoss: the shard has lost its data. It stays closed until a replica with the data is
@@ -341,7 +342,7 @@ const (
 	Reasons = ReasonDenied
 )
 
-var reasonNames = [...]string{"", "not the leader", "leader not ready", "overloaded", "waited too long for another transaction", "wrong shard", "too large", "malformed", "too old", "clock was ahead", "unproven", "out of memory",
+var reasonNames = [...]string{"", "not the leader", "leader not ready", "overloaded", "waited too long for another transaction", "wrong shard", "too large", "malformed", "too old", "clock was ahead", "unproven", "out of memory or disk space",
 	"closed: start all nodes of the shard; if that does not help, run `anode recover` on one of them", "denied", "older transactions go first", "a key is locked", "it does not serve", "closed"}
 
 func (r Reason) String() string {

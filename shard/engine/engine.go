@@ -41,6 +41,7 @@ type Engine struct {
 	share  func(taken int64) (limit int64)
 	nodes  []string
 	memory memory
+	space  Space // or nil
 	// archived: members get what they have missed from the journal.
 	archived bool
 	// confirmations has the bodies of some replies in noted.
@@ -115,6 +116,7 @@ func (e *Engine) Acked(t replica.Instant, f wire.Frame) {
 
 // Tick passes the time to the core and to the leader.
 func (e *Engine) Tick(t replica.Instant) {
+	e.measureSpace()
 	e.core.Tick(t.Now)
 	e.core.Expect(t.Now, e.leader.Silence())
 	e.remind(t)

@@ -135,6 +135,10 @@ func (l *Leader) admit(now wire.Time, from sender, r *request) bool {
 		l.refuse(from, r, &txn.Refusal{Reason: txn.ReasonOverloaded, Detail: why})
 		return false
 	}
+	if bad := l.disk.check(r); bad != nil {
+		l.refuse(from, r, bad)
+		return false
+	}
 	if bad := l.memory.check(now, r); bad != nil {
 		l.refuse(from, r, bad)
 		return false

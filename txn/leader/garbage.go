@@ -43,6 +43,7 @@ type garbageCollection struct {
 	cfg     *Config
 	state   *participant.Reader
 	memory  *memoryLimit
+	disk    *diskLimit
 	readers *readers
 
 	// collecting counts the Collects that are proposed. They count as lost at the time next.
@@ -168,6 +169,9 @@ func (g *garbageCollection) excess(now wire.Time) (upTo txn.Timestamp, n int) {
 			return g.state.Clock() + maxCollects, int((garbage-max(room, reserve)+min(collectAhead, max(room, reserve/4)))/each) + 1
 		}
 		return min(g.state.Clock(), g.readers.needed(now)), int((garbage-room+collectAhead)/each) + 1
+	}
+	if garbage > g.disk.Now { // checkpoints have them, so they take the room of new writes
+		return min(g.state.Clock(), g.readers.needed(now)), int((garbage-g.disk.Now)/each) + 1
 	}
 	if garbage <= limit {
 		return 0, 0

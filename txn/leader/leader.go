@@ -133,6 +133,7 @@ type Leader struct {
 	validity validity
 	answers  answerLimit
 	memory   memoryLimit
+	disk     diskLimit
 	traffic  Traffic
 	// contended has the keys with the most conflicts and waits.
 	contended contended
@@ -155,6 +156,7 @@ func New(state *participant.Reader, cfg Config) *Leader {
 	l.users = users{state: state, inFlight: &l.inFlight, node: cfg.Users, report: cfg.Audit}
 	l.validity = validity{&l.cfg, state}
 	l.memory = memoryLimit{state: state, inFlight: &l.inFlight}
+	l.disk = diskLimit{DiskRoom: NoDiskLimit, memory: &l.memory}
 	l.shard = duty.Shard{State: state, InFlight: l.inFlight.has}
 	l.recovery = recovery.New(&l.shard, recovery.Config{RecoverAfter: cfg.RecoverAfter, SessionTimeout: cfg.SessionTimeout})
 	l.Cache = readCache{l: l}
@@ -169,7 +171,7 @@ func (l *Leader) reset() {
 	l.inFlight, l.unapplied = newInFlight(), unapplied{}
 	l.order = concurrency.New(l.now, durableState{participant.Locks{Reader: l.state}, &l.shard.NotDurable},
 		concurrency.Timeouts{Lock: l.cfg.LockTimeout, Read: l.cfg.ReadTimeout, Silence: l.cfg.turnSilence(l.recovery.Silence())})
-	l.garbage = garbageCollection{cfg: &l.cfg, state: l.state, memory: &l.memory, readers: &l.readers}
+	l.garbage = garbageCollection{cfg: &l.cfg, state: l.state, memory: &l.memory, disk: &l.disk, readers: &l.readers}
 	l.memory.wanted, l.memory.wantedUntil = 0, 0
 	l.advanceAt = 0
 	l.watches = watches.New(&l.shard)
@@ -308,6 +310,9 @@ type Stats struct {
 	Ignored uint64 `json:"ignored"`
 	// FullAt is the node for whose lack of memory the leader refuses ordinary writes, if it does.
 	FullAt string `json:"full_at,omitempty"`
+	// DiskFullAt is the node with the least disk space, if the leader refuses ordinary writes
+	// because no majority has room for them.
+	DiskFullAt string `json:"disk_full_at,omitempty"`
 	// Restoring means that a restore has closed the shard to other clients.
 	Restoring bool `json:"restoring,omitempty"`
 }
@@ -320,12 +325,16 @@ func (l *Leader) Stats() Stats {
 	if l.role == leading && l.memory.full(l.memory.taken()) {
 		fullAt = l.memory.node
 	}
+	diskFullAt := ""
+	if l.role == leading && l.disk.full() {
+		diskFullAt = l.disk.Node
+	}
 	recovering, undecidable := l.recovery.Open()
 	return Stats{
 		Stats: state, Waiting: len(l.order.All()) + l.confirm.len, InFlight: l.inFlight.len(),
 		Recovering: recovering, Undecidable: undecidable, Unanswered: l.recovery.Unanswered(l.now),
 		Watches: len(l.watches.All()), Held: len(l.held.list), HistoryBytes: l.state.History().Bytes(),
-		LongestPrepared: l.recovery.Longest, Recoveries: l.recovery.Started, Ignored: l.ignored, FullAt: fullAt,
+		LongestPrepared: l.recovery.Longest, Recoveries: l.recovery.Started, Ignored: l.ignored, FullAt: fullAt, DiskFullAt: diskFullAt,
 		Restoring: participant.GateOf(l.state).Closed() && len(l.state.Ownership().Slots) > 0,
 	}
 }

@@ -12,6 +12,7 @@ import (
 func (l *Leader) moverInstant() mover.Instant {
 	return mover.Instant{
 		Now: l.now, Wall: l.wall(), Memory: l.memory.bytes, Node: l.memory.node, Idle: l.Load == Idle,
+		DiskRoom: l.disk.Now / diskCopies, DiskNode: l.disk.Node,
 		Proposed: l.unapplied.proposed(), Applied: l.unapplied.applied,
 	}
 }

@@ -61,6 +61,8 @@ func (t *target) receive(from wire.Addr, source wire.ShardID, body []byte, unabl
 		t.judge(from, m)
 	case hasKeys && m.Released == 0 && limit > 0 && t.State.Memory()+int64(len(body)) > limit-limit/spareDivisor:
 		t.answer(from, m, move.Full, fmt.Sprintf("has no room for the keys on node %s: delete something, or raise memory-limit there", t.at.Node))
+	case hasKeys && m.Released == 0 && int64(len(body)) > t.at.DiskRoom:
+		t.answer(from, m, move.Full, fmt.Sprintf("has no room for the keys on the disk of node %s: free space there", t.at.DiskNode))
 	default:
 		t.proposeThen(wire.KindLoad, body, !m.Last, func() {
 			if t.judge(from, m); m.Last {
