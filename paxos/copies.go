@@ -123,6 +123,15 @@ func (k *carriedCopy) describe() Copy { return k.held }
 
 func (k *carriedCopy) dropRest() { k.rest = nil }
 
+// log returns the copy as a log of which the applied part is gone.
+func (k *carriedCopy) log(limits *Limits) oplog {
+	var bodies [][]byte
+	for _, e := range k.rest {
+		bodies = append(bodies, e.Body)
+	}
+	return newLog(k.held.Chosen, bodies, limits)
+}
+
 // apply moves the entries up to an op to a list for the state machine.
 func (k *carriedCopy) apply(chosen []Entry, end Op) []Entry {
 	for len(k.rest) > 0 && k.rest[0].Op <= end {

@@ -124,6 +124,7 @@ func New(cfg Config, promise Promise, now Time) (*Core, error) {
 		c.bootLearner()
 	case !c.adaptSaved():
 		c.blankStart.resume(c, promise.BlankIn)
+		c.keepOrphan()
 		c.boot()
 		c.keepCopy()
 	}

@@ -13,3 +13,9 @@ func TestMutantSpace(t *testing.T) {
 		mutant.Catch(t, name, "a short disk in paxos", func() string { return story(t) })
 	}
 }
+
+func TestMutantOrphan(t *testing.T) {
+	for name, story := range orphanStories {
+		mutant.Catch(t, name, "a lost promise in paxos", func() string { return story(t) })
+	}
+}

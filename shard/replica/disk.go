@@ -81,7 +81,7 @@ func Recall(disk Disk, first paxos.Promise) (paxos.Promise, error) {
 			disk, ErrForeignPromise, p.Replica, p.Group, uint64(p.Cluster), first.Replica, first.Group, uint64(first.Cluster))
 	}
 	if p.Bootstrap != first.Bootstrap {
-		return p, fmt.Errorf("%v: %w: it was written in an earlier cluster: empty the data directory, and the replica copies its data from the others",
+		return p, fmt.Errorf("%v: %w: it was written in an earlier cluster: move the data directory away, and the replica copies its data from the others",
 			disk, ErrForeignPromise)
 	}
 	return p, nil

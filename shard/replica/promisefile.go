@@ -116,7 +116,8 @@ func (p *PromiseFile) parse(b []byte) (newest paxos.Promise, err error) {
 }
 
 func (p *PromiseFile) damaged(why error) error {
-	return fmt.Errorf("%s: %w: %w: remove the file, and the replica copies its data from the others", p.Path, ErrBadPromise, why)
+	return fmt.Errorf("%s: %w: %w: remove only this file, and keep the journal. The replica then recovers from the "+
+		"other members. If they are too few, `anode recover` goes on from the best journal", p.Path, ErrBadPromise, why)
 }
 
 // openBlock returns the body of a block and its number. The number is 0 if the block is damaged or

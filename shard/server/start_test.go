@@ -47,7 +47,7 @@ func TestNodeDoesNotStartOnABadPromise(t *testing.T) {
 		want  error
 		words []string
 	}{
-		"cut short": {func(_, file string) error { return os.Truncate(file, 11) }, replica.ErrBadPromise, []string{"promise-0", "remove the file"}},
+		"cut short": {func(_, file string) error { return os.Truncate(file, 11) }, replica.ErrBadPromise, []string{"promise-0", "keep the journal"}},
 		"empty":     {func(_, file string) error { return os.Truncate(file, 0) }, replica.ErrBadPromise, []string{"promise-0"}},
 		"another file": {func(_, file string) error {
 			return os.WriteFile(file, []byte("a shopping list, longer than a head"), 0o600)
