@@ -17,6 +17,7 @@ import (
 	"github.com/anodekv/anode/internal/printable"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/txn/leader"
 )
 
@@ -57,6 +58,7 @@ var (
 	encryptionDesc = describe("encryption", "1 for the node's mode of encryption: off, on or required.", "mode")
 	changeDesc     = describe("change_waits", "1 for what a change of the shard's members waits for: leader, feature_level, answer, copy or switch.", "shard", "reason")
 	removedDesc    = describe("shard_removed", "1 for each shard that was removed from the cluster.", "shard")
+	syncDesc       = describe("journal_sync_duration_seconds", "Time of the synced writes (fsync) that have made records of the replica durable.", "shard")
 	latencyDesc    = describe("request_duration_seconds", "Latency of requests at the leader, from the iteration of its loop in which a request arrived to the iteration in which it was answered, by kind of request. A merged transaction counts once for each part, and a shared read once for each key.", "shard", "kind")
 )
 
@@ -68,7 +70,7 @@ type collector struct{ node Node }
 
 // Describe lists the metrics.
 func (collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{upDesc, statusDesc, attachModeDesc, problemsDesc, memberDesc, durabilityDesc, encryptionDesc, changeDesc, removedDesc, latencyDesc} {
+	for _, d := range []*prometheus.Desc{upDesc, statusDesc, attachModeDesc, problemsDesc, memberDesc, durabilityDesc, encryptionDesc, changeDesc, removedDesc, syncDesc, latencyDesc} {
 		out <- d
 	}
 	for _, f := range slices.Concat(nodeFields, replicaFields, learnerFields, backupFields) {
@@ -132,6 +134,19 @@ func collectReplica(out chan<- prometheus.Metric, s *ReplicaStatus) {
 		out <- prometheus.MustNewConstMetric(changeDesc, prometheus.GaugeValue, 1, id, s.Change.Waits)
 	}
 	collectLatencies(out, &s.Requests.Traffic, id)
+	collectSyncs(out, &s.Journal, id)
+}
+
+// collectSyncs sends the histogram of a journal's synced writes.
+func collectSyncs(out chan<- prometheus.Metric, j *JournalStatus, id string) {
+	buckets, count := make(map[float64]uint64, len(j.SyncTimes)), uint64(0)
+	for i, n := range j.SyncTimes {
+		count += n
+		if bound, ok := journal.SyncBound(i); ok {
+			buckets[bound.Seconds()] = count
+		}
+	}
+	out <- prometheus.MustNewConstHistogram(syncDesc, count, seconds(j.SyncTime), buckets, id)
 }
 
 // collectLatencies sends a histogram for each kind of request, even if there was none yet: a rate

@@ -48,7 +48,7 @@ func TestMetricsFollowTheConventions(t *testing.T) {
 			names[fields[i].desc.String()] = true
 		}
 	}
-	if want := len(names) + 10; len(families) != want {
+	if want := len(names) + 11; len(families) != want {
 		t.Errorf("%d metrics, want %d", len(families), want)
 	}
 	problems, err := promlint.NewWithMetricFamilies(families).Lint()

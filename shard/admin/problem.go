@@ -45,14 +45,17 @@ const (
 	CauseRollingBack Cause = "rolling_back"
 	// CauseOffload: the configuration demands offloads, and the node works without them.
 	CauseOffload Cause = "offload"
-	// CauseDisk: the disk fails to save a promise of a replica, which pauses until the disk works.
-	// Without a shard: files of the node were removed or moved.
+	// CauseDisk: the disk fails to save the promise or the journal of a replica, or hangs. Without a
+	// shard: files of the node were removed or moved.
 	CauseDisk Cause = "disk"
+	// CauseDiskSpace: the disk is short of space. With a shard: a replica stores no entries.
+	CauseDiskSpace Cause = "disk_space"
 	// CauseUnsynced: writes wait for the disk for longer than usual.
 	CauseUnsynced Cause = "unsynced"
 	// CauseMemory: the data of the node nearly fills the room that the memory limit leaves for it.
 	CauseMemory Cause = "memory"
 	// CauseFull: the shard refuses writes that add data, because a member has no memory for them.
+	// Or it refuses all writes but deletes, because no majority has disk space.
 	CauseFull Cause = "full"
 	// CauseClockAhead: the clock of a shard is ahead of the wall clocks of its nodes, and nearly
 	// stands still until they reach it.

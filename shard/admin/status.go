@@ -7,6 +7,7 @@ import (
 	"github.com/anodekv/anode/internal/transport"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/leader"
@@ -40,8 +41,10 @@ type NodeStatus struct {
 	// Drained: the node is a member of no shard, and the plan keeps it so.
 	Drained bool `json:"drained,omitempty" metric:"node_drained" help:"Whether the node is drained, and has no replicas left."`
 	// DiskFree is the room that is left in the data directory, or -1 if that is not known.
-	DiskFree int64        `json:"disk_free_bytes" metric:"disk_free_bytes" help:"Free space in the data directory; -1 if it is not known."`
-	Access   AccessStatus `json:"access"`
+	DiskFree int64 `json:"disk_free_bytes" metric:"disk_free_bytes" help:"Free space in the data directory; -1 if it is not known."`
+	// DiskReserve is the part of it that the node keeps for starts, deletes and checkpoints.
+	DiskReserve int64        `json:"disk_reserve_bytes" metric:"disk_reserve_bytes" help:"Free space that the node keeps for starts, deletes and a checkpoint. It stores no ordinary writes in it."`
+	Access      AccessStatus `json:"access"`
 	// Backups are the directories into which the node is backed up. BackupAge has their highest age
 	// for each mode.
 	Backups   []BackupStatus    `json:"backups,omitempty"`
@@ -164,6 +167,10 @@ type JournalStatus struct {
 	// Unsynced is the age of the oldest write that is not on disk. With durability: async, a power
 	// loss would lose it.
 	Unsynced wire.Duration `json:"unsynced_ns" metric:"journal_unsynced_seconds" help:"Age of the oldest write that is not on disk; 0 if there is none."`
+	// Stalled is for how long a write to the journal's own files has hung or failed, and Failing
+	// says which. The node log may still take the newest writes.
+	Stalled wire.Duration `json:"stalled_ns" metric:"journal_stalled_seconds" help:"Time for which the present write to the files of the journal has hung or failed; 0 if there is none."`
+	Failing bool          `json:"failing,omitempty"`
 	// Checkpoint is when the last checkpoint was complete, and Grown is the size of the journal
 	// since then.
 	Checkpoint      time.Time     `json:"checkpoint,omitzero" metric:"journal_checkpoint_timestamp_seconds" help:"When the last checkpoint was complete; 0 if there is none."`
@@ -174,6 +181,8 @@ type JournalStatus struct {
 	LongestSync     wire.Duration `json:"longest_sync_ns" metric:"journal_sync_longest_seconds" help:"Time that the longest synced write took."`
 	Failures        uint64        `json:"failures" metric:"journal_failures_total" help:"Writes to the journal that have failed, and were retried."`
 	LastFailure     string        `json:"last_failure,omitempty"`
+	// SyncTimes is the histogram of the synced writes.
+	SyncTimes journal.SyncTimes `json:"-"`
 }
 
 // RequestsStatus counts the requests of clients.

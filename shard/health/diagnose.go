@@ -18,6 +18,9 @@ func Diagnose(now time.Time, n *Node) []admin.Problem {
 		all = append(all, admin.Problem{Cause: admin.CauseOffload, Severity: admin.Warning, Text: "the configuration says offload: on, but the node works without offloads and needs more CPU " +
 			"time; `anode doctor` shows what is missing: " + o.Why})
 	}
+	if p, low := n.ofSpace(); low {
+		all = append(all, p)
+	}
 	for i := range n.Replicas {
 		s := &diagnosis{&n.Replicas[i], n, now}
 		if all = append(all, s.problems()...); s.Role.Serving && s.Transactions.Unanswered != "" {

@@ -28,6 +28,7 @@ type Node struct {
 	Durability string
 	LossWindow time.Duration
 	DataDir    string
+	Space      Space
 	Cores      int     // that the process may use
 	IdleCores  float64 // that all processes of the machine leave
 	// Decide is the command that shows a loss of data, and accepts it.

@@ -20,8 +20,6 @@ const (
 	electionTime = time.Second
 	// RejectionTime is how long rejected frames remain a problem after the last of them.
 	RejectionTime = 10 * time.Second
-	// unsyncedLimit is for how long writes may wait for the disk before that is a problem.
-	unsyncedLimit = time.Second
 	// reportedAhead is how far the clock of a shard may be ahead before that is a problem. Clients
 	// can move it by half as much.
 	reportedAhead = wire.Duration(2 * participant.MaxAhead)
@@ -58,8 +56,8 @@ func (s *diagnosis) problems() []admin.Problem {
 	out = append(out, s.ofRestore())
 	if newer := s.Presence.Superseded; newer != 0 {
 		out = append(out, s.problem(admin.CauseOldData, admin.Failure, "the data directory is an old copy, or another process runs or has run as this node: the other members "+
-			"know start %d of this replica, this is start %d, and they ignore it; stop the node, empty its data directory, and start "+
-			"it again: it copies its data from them", newer, s.Incarnation))
+			"know start %d of this replica, this is start %d, and they ignore it; stop the node, move its data directory away, and start "+
+			"it with an empty one: it copies its data from them", newer, s.Incarnation))
 	}
 	for r, name := range s.Members {
 		out = append(out, s.ofFitness(wire.ReplicaID(r)))
@@ -84,6 +82,8 @@ func (s *diagnosis) ofShard() admin.Problem {
 	quorum := wire.Majority(len(s.Members))
 	answer := len(s.Members) - len(missing)
 	switch status := s.Status; {
+	case s.Presence.Rests && !s.Lost:
+		return s.rests()
 	case s.CatchesUp() && s.Presence.Stalled == 0 && len(s.Rollback.Awaited) == 0 && !s.Raise.Raising:
 		return s.recovering()
 	case s.cutOff():
@@ -160,7 +160,7 @@ func (s *diagnosis) ofMember(r wire.ReplicaID) admin.Problem {
 		p.Shard = new(s.Group)
 		p.Since, p.Count = s.at(bad.Since), bad.Count
 	case state.State == paxos.MemberOutdated:
-		p = s.problem(admin.CauseOldData, severity, "%s runs on an old copy of its data directory, and the others ignore it: stop it, empty that directory, and start it again", name)
+		p = s.problem(admin.CauseOldData, severity, "%s runs on an old copy of its data directory, and the others ignore it: stop it, move that directory away, and start it with an empty one", name)
 		p.Since = s.at(state.Since)
 	case state.State == paxos.MemberDiffers:
 		return s.problem(admin.CauseDiffers, admin.Failure, "the data of this node differs from that of %s, and too few members agree with either: "+
@@ -171,6 +171,9 @@ func (s *diagnosis) ofMember(r wire.ReplicaID) admin.Problem {
 		return admin.Problem{} // the problem of the shard names the missing members
 	case state.State == paxos.MemberRecovering, state.State == paxos.MemberBehind:
 		p = s.problem(admin.CauseRecovering, admin.Warning, "%s is recovering", name)
+		if s.Presence.Resting.Has(r) {
+			p = s.problem(admin.CauseRecovering, admin.Warning, "%s stores no writes, because its disk is full or fails: `anode health` there says which", name)
+		}
 		p.Since = s.at(state.Since)
 	case state.State == paxos.MemberSilent:
 		p = s.problem(admin.CauseSilent, admin.Warning, "%s does not answer: start it, or look at the network between the nodes", name)
@@ -190,30 +193,12 @@ func (s *diagnosis) reserve() string {
 	return "degraded: one more failure stops the shard"
 }
 
-// ofJournal reports a disk that cannot follow the writes.
-func (s *diagnosis) ofJournal() admin.Problem {
-	age, limit := time.Duration(s.Journal.Unsynced), unsyncedLimit
-	if s.node.Durability == "async" {
-		limit = max(limit, s.node.LossWindow)
-	}
-	if age < limit {
-		return admin.Problem{}
-	}
-	effect, severity := "the shard depends on the disks of the other members", admin.Warning
-	if s.Waits {
-		severity, effect = admin.Failure, "the replica pauses until the disk has them"
-	}
-	p := s.problem(admin.CauseUnsynced, severity, "the disk does not keep up: writes wait for %s for more than %v, and %s", s.node.DataDir, limit, effect)
-	if s.Journal.LastFailure != "" {
-		p.Text += "; the last failure was: " + s.Journal.LastFailure
-	}
-	p.Since, p.Resolved = s.now.Add(-age).Round(time.Millisecond), "the disk has caught up"
-	return p
-}
-
 // ofMemory returns the problem that the shard is full. It is a warning, because a rolling restart
 // with a higher limit needs nodes that are ready.
 func (s *diagnosis) ofMemory() admin.Problem {
+	if s.Transactions.DiskFullAt != "" {
+		return s.ofFullDisks()
+	}
 	if s.Transactions.FullAt == "" {
 		return admin.Problem{}
 	}

@@ -17,7 +17,8 @@ type Progress [5]uint64
 
 // Progress returns them. saved is how much of a checkpoint the replica has written.
 func (s *Replica) Progress(saved uint64) Progress {
-	if s.Presence.Unsaved && s.Presence.Led && !s.Presence.Copy.Active {
+	waitsForDisk := s.Presence.Unsaved || s.Presence.Rests || time.Duration(s.Journal.Unsynced) >= unsyncedLimit
+	if waitsForDisk && s.Presence.Led && !s.Presence.Copy.Active {
 		return Progress{saved} // further entries do not help
 	}
 	return Progress{saved, uint64(s.Applied), uint64(s.Presence.Copy.Bytes), s.Presence.Copied, s.Snapshots.BytesOut}

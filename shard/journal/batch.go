@@ -62,6 +62,8 @@ const (
 	inNodeLog
 	// fromNodeLog: a backup has made the segment from the node log, see backup_tail.go.
 	fromNodeLog
+	// stopped: the journal was closed with this batch, so its segments have all records.
+	stopped
 )
 
 // segmentID is the same in all batches of a segment, and in no others. Without it, batches from the

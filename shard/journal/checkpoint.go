@@ -140,6 +140,9 @@ func (c *Checkpoint) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// Saved returns how many bytes the disk has.
+func (c *Checkpoint) Saved() int64 { return c.offset }
+
 // leadSegments is by how much the journal may outgrow a checkpoint: 768 MiB by default. With less,
 // a small state under heavy writes would spend much of its disk's time on checkpoints.
 const leadSegments = 12

@@ -8,54 +8,82 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/anodekv/anode/internal/opendir"
+	"github.com/anodekv/anode/internal/wire"
 )
 
 // drainedTogether is how many journals are drained at a time. Each waits for several syncs.
 const drainedTogether = 8
 
 // Drain moves the records in the node log of a data directory into the segments of their journals,
-// and removes the log. It does nothing if there is none, as after an orderly stop. A node calls it
-// before it opens a journal, whatever its durability is now.
+// also in the place of damaged ones, and removes the log. A node calls it before it opens a
+// journal, whatever its durability is now. node has the cluster and the bootstrap of the journals.
+// The notes say what was damaged or discarded.
 //
-// A journal that may have had more than it gets keeps its marker, and so is incomplete. After an
-// error or a crash, the next call does the rest.
-func Drain(dataDir string) error {
-	return drainAll(dataDir, drainedTogether, defaultSegment, func() files { return &system{} })
+// A journal that may have had more than it gets keeps its marker, and so is incomplete. The files
+// of the log then stay, see unused.go. After an error or a crash, the next call does the rest.
+func Drain(dataDir string, node Owner) (notes []string, err error) {
+	return drainAll(dataDir, node, drainedTogether, defaultSegment, func() files { return &system{} })
 }
 
-func drainAll(dataDir string, together, segmentBytes int, newFiles func() files) error {
+// drained is the result of the drain of one journal.
+type drained struct {
+	// needsLog says that the log may have records which the journal could not use.
+	needsLog bool
+	note     string
+	err      error
+}
+
+func drainAll(dataDir string, node Owner, together, segmentBytes int, newFiles func() files) (notes []string, err error) {
 	logged, err := ReadNodeLog(dataDir)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if len(logged.streams) > 0 {
 		if err := syncNodeLog(dataDir, newFiles()); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	entries, err := os.ReadDir(dataDir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+		return nil, err
 	}
 	var all sync.WaitGroup
-	errs, turns := make([]error, len(entries)), make(chan struct{}, together)
+	results, turns := make([]drained, len(entries)), make(chan struct{}, together)
 	for i, e := range entries {
-		if dir := filepath.Join(dataDir, e.Name()); len(logged.streams) > 0 && ofNode(dir) {
+		if dir := filepath.Join(dataDir, e.Name()); ofNode(dir) && (len(logged.streams) > 0 || marked(dir)) {
 			turns <- struct{}{}
 			all.Go(func() {
-				errs[i] = logged.drain(dir, segmentBytes, newFiles())
+				results[i] = logged.drain(dir, node.of(dir), segmentBytes, newFiles())
 				<-turns
 			})
 		}
 	}
 	all.Wait()
-	if err := cmp.Or(errs...); err != nil {
-		return err
+	notes, keep, err := []string{logged.damage}, false, error(nil)
+	for _, r := range results {
+		notes, keep, err = append(notes, r.note), keep || r.needsLog, cmp.Or(err, r.err)
 	}
-	return os.RemoveAll(filepath.Join(dataDir, nodeLogName))
+	notes = slices.DeleteFunc(notes, func(note string) bool { return note == "" })
+	if err == nil && keep {
+		err = keepNodeLog(dataDir, newFiles())
+	}
+	if err != nil {
+		return notes, err
+	}
+	return notes, removeNodeLog(dataDir)
+}
+
+// of returns the owner of the journal in a directory of a node.
+func (o Owner) of(dir string) Owner {
+	name := strings.TrimSuffix(filepath.Base(dir), leftSuffix)
+	shard, _ := strconv.ParseUint(strings.TrimPrefix(name, "journal-"), 10, 32) // ofNode has checked it
+	o.Shard, o.Replica = wire.ShardID(shard), AnyReplica
+	return o
 }
 
 // syncNodeLog makes sure that a later drain finds no file that this one has not read. Such a file
@@ -84,107 +112,74 @@ func (l *NodeLog) drainOwn(cfg *Config, f files) error {
 	if err != nil {
 		return err
 	}
-	return logged.drain(cfg.Dir, cfg.SegmentBytes, f)
+	return logged.drain(cfg.Dir, cfg.Owner, cfg.SegmentBytes, f).err
 }
 
-// drain completes the segments of the journal in a directory.
-func (l *Logged) drain(path string, segmentBytes int, f files) (err error) {
-	defer func() {
-		if err != nil {
-			err = fmt.Errorf("move the newest records from the node log into %s: %w", path, err)
-		}
-	}()
-	d, err := new(surveyor).survey(path)
-	if errors.Is(err, ErrNone) {
-		return nil
+// drain completes the segments of the journal in a directory. owner counts if none of them can be
+// read.
+func (l *Logged) drain(path string, owner Owner, segmentBytes int, f files) (out drained) {
+	m, err := l.newMerge(path, owner)
+	if err == nil && m != nil {
+		out, err = m.run(segmentBytes, f)
 	}
 	if err != nil {
-		return err
+		out.err = fmt.Errorf("move the newest records from the node log into %s: %w", path, err)
 	}
-	newest := d.segments[len(d.segments)-1]
-	logged := l.streams[newest.stream()]
-	if logged == nil {
-		return nil
-	}
-	if err := d.readEnd(); err != nil {
-		return err
-	}
-	dir, err := opendir.Open(path)
+	return out
+}
+
+// run writes what the segments lack, and removes the marker if they have all then.
+func (m *merge) run(segmentBytes int, f files) (out drained, err error) {
+	dir, err := opendir.Open(m.dir)
 	if err != nil {
-		return err
+		return out, err
 	}
 	defer dir.Close()
 	f.use(dir)
+	switch {
+	case m.endedInOrder(): // the marker and the log are older, as in a directory that was copied twice
+		return out, removeMarker(m.dir, f)
+	case m.logged == nil:
+		return drained{needsLog: m.id.Journal == 0 && marked(m.dir)}, nil
+	}
+	end := m.reach()
 	// Without a marker the journal was closed or drained, or somebody has just removed the marker.
-	if !marked(path) && logged.reach <= d.end {
-		if d.corrupt != nil || logged.reach <= d.end-uint64(len(d.tail)) {
-			return nil
-		}
-		return d.appendStream(nil, segmentBytes, f) // the last batch may not be synced
-	}
-	rest := logged.after(d.end)
-	whole := d.corrupt == nil && !logged.unsure && // nothing is damaged
-		logged.reach <= d.end+uint64(len(rest)) && // nothing is missing that was durable
-		logged.reach >= d.logReach // the log is no old copy
+	drainedBefore := !marked(m.dir) && m.logged.reach <= m.end && m.intact()
+	whole := drainedBefore || m.wholeUpTo(end)
 	if !whole {
-		if err := writeMarker(path, f); err != nil || d.corrupt != nil || len(rest) == 0 {
-			return err
+		if err := writeMarker(m.dir, lasting, f); err != nil {
+			return out, err
 		}
 	}
-	if err := d.appendStream(rest, segmentBytes, f); err != nil || !whole {
-		return err
-	}
-	return removeMarker(path, f)
-}
-
-// readEnd finds out how the newest segment ends, without a replay.
-func (d *disk) readEnd() error {
-	if err := d.loadManifest(); err != nil {
-		return err
-	}
-	s := d.segments[len(d.segments)-1]
-	f, err := os.Open(numbered(d.dir, segmentPrefix, s.Segment))
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	d.scanner.reset(f)
-	at := place{position: s.first}
-	for b := at.next(d.scanner, s.segmentID); b != nil; b = at.next(d.scanner, s.segmentID) {
-		if h, _ := parseHeader(b); h.Flags&inNodeLog != 0 { // next has checked it
-			d.logReach = h.Position + 1
+	// The last batch may not be synced, unless the log shows that.
+	if end > m.from+uint64(len(m.tail)) || m.logged.reach > m.from && len(m.tail) > 0 || whole && !m.intact() {
+		if err := m.write(end, segmentBytes, f); err != nil {
+			return out, err
 		}
-		d.tail, d.end = append(d.tail[:0], b[headerSize:]...), at.position
+		out.note = m.describe(whole)
 	}
-	if d.continues(s, at.offset, info.Size()) || d.lostEnd() != nil {
-		d.corrupt = errCorrupt
+	if out.needsLog = !whole; !whole {
+		return out, nil
 	}
-	return nil
+	return out, removeMarker(m.dir, f)
 }
 
-// appendStream continues the stream in a new segment, as the process would have that wrote the last
-// one. The last batch is written again, because that process may have ended before it was synced.
-func (d *disk) appendStream(data []byte, segmentBytes int, f files) error {
-	id := d.segments[len(d.segments)-1].segmentID
-	id.Segment = d.last
-	s := newSegments(d.dir, f, segmentBytes, id, newManifest(d.dir, f, d.expected))
+// write continues the stream up to a position in a new segment, as the process would have that
+// wrote the last one.
+func (m *merge) write(end uint64, segmentBytes int, f files) error {
+	s := newSegments(m.dir, f, segmentBytes, m.id, newManifest(m.dir, f, m.manifest()))
 	defer s.manifest.close()
 	defer s.close()
 	if err := f.remove(s.unnamed()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	s.position = d.end - uint64(len(d.tail))
-	for rest := slices.Concat(d.tail, data); ; {
-		b := s.fill(rest)
-		if _, err := s.write(false, b); err != nil {
+	for s.position = m.from; ; {
+		b := batch{buffer: s.buffer[:headerSize+int(min(end-s.position, uint64(len(s.buffer)-headerSize)))]}
+		if err := m.read(s.position, b.buffer[headerSize:]); err != nil {
 			return err
 		}
-		if rest = rest[b.length():]; len(rest) == 0 {
-			return nil
+		if _, err := s.write(false, b); err != nil || s.position == end {
+			return err
 		}
 	}
 }

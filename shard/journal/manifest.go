@@ -26,8 +26,9 @@ type extent struct {
 	// Serial counts the writes. The block with the higher one is the newer one.
 	Serial  uint64
 	Journal uint64
-	// Segment is the newest one. Its file has at least Size bytes, and no durable batch ends beyond
-	// them. Its valid batches reach at least Position in the stream.
+	// Segment is the newest one. Its file has at least Size bytes, which a synced write has
+	// covered, and no durable batch ends beyond them. Its valid batches reach at least Position in
+	// the stream.
 	Segment  uint64
 	Size     int64
 	Position uint64
@@ -178,6 +179,17 @@ func (d *disk) newest() uint64 {
 // lostEnd returns an error if the stream has less than the manifest says. The newest segment can be
 // newer than the manifest, because it gets its name first.
 func (d *disk) lostEnd() error {
+	if err := d.lostFile(); err != nil {
+		return err
+	}
+	if e := &d.expected; d.end < e.Position && d.newest() <= e.Segment {
+		return fmt.Errorf("the journal is damaged: the last records of %s are invalid", numbered(d.dir, segmentPrefix, e.Segment))
+	}
+	return nil
+}
+
+// lostFile returns an error if the newest file of the manifest is missing, or too short.
+func (d *disk) lostFile() error {
 	e := &d.expected
 	if e.Segment == 0 || d.newest() > e.Segment {
 		return nil
@@ -189,8 +201,6 @@ func (d *disk) lostEnd() error {
 		return fmt.Errorf("the journal is damaged: its newest file is missing: %w", err)
 	case info.Size() < e.Size:
 		return fmt.Errorf("the journal is damaged: %s was cut from %d to %d bytes", path, e.Size, info.Size())
-	case d.end < e.Position:
-		return fmt.Errorf("the journal is damaged: the last records of %s are invalid", path)
 	}
 	return nil
 }

@@ -18,6 +18,10 @@ const (
 	markerVersion = version + 1
 )
 
+// lasting is the flag of a marker that no drain removes, because an earlier one has found records
+// missing. What it has written since may hide that. Open records it in the stream.
+const lasting flags = 1
+
 var errNoNodeLog = errors.New("the journal is damaged: its newest records were in the node log, which is missing, damaged or an old copy")
 
 func markerPath(dir string) string { return numbered(dir, segmentPrefix, markerNumber) }
@@ -28,7 +32,14 @@ func marked(dir string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-func writeMarker(dir string, f files) error {
+// markedLasting reports whether a journal has a marker with the flag lasting.
+func markedLasting(dir string) bool {
+	b, _ := os.ReadFile(markerPath(dir)) // a marker counts by its name alone
+	h, err := parseHeader(b)
+	return err == nil && h.Flags == lasting
+}
+
+func writeMarker(dir string, flag flags, f files) error {
 	path := markerPath(dir)
 	file, _, err := f.open(path + unfinished)
 	if err != nil {
@@ -36,7 +47,7 @@ func writeMarker(dir string, f files) error {
 	}
 	defer file.close()
 	b := aligned(block)
-	header{Version: markerVersion}.seal(b[:headerSize])
+	header{Version: markerVersion, Flags: flag}.seal(b[:headerSize])
 	if err := file.write(0, b); err != nil {
 		return err
 	}

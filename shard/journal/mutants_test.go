@@ -77,8 +77,10 @@ func TestMutantsOfProposals(t *testing.T) {
 	mutant.Catch(t, "enter-ends-notes", "a process that ends in a change of view", func() string { return endProposals(t, true) })
 }
 
-func TestMutantZerosOverwrite(t *testing.T) {
-	mutant.Catch(t, "zeros-overwrite", "a small batch after large ones", func() string { return mixBatches(t) })
+func TestMutantsOfAStart(t *testing.T) {
+	for name, story := range mergeStories {
+		mutant.Catch(t, name, "a start with two copies, or a full disk", func() string { return story(t) })
+	}
 }
 
 func TestMutantsOfLargeWrites(t *testing.T) {

@@ -20,8 +20,10 @@ import (
 const (
 	// nodeLogName is the directory of the node log in a data directory.
 	nodeLogName = "nodelog"
-	// nodeLogSegment is the size of its files. It reuses three of them in turns.
+	// nodeLogSegment is the size of its files. It reuses three of them in turns. On a small disk,
+	// a file has the size of the disk divided by nodeLogShare.
 	nodeLogSegment = 16 << 20
+	nodeLogShare   = 128
 	// directBytes is the amount of waiting records from which a journal writes them itself. To
 	// write them twice would cost more than a shared write saves.
 	directBytes = 128 << 10
@@ -43,6 +45,7 @@ type NodeLog struct {
 	failed bool
 	// taken has the members of the present write. It swaps its memory with offered.
 	taken []*member
+	roll  roll
 
 	mu      sync.Mutex         // never held during a system call
 	members map[string]*member // by the directory of the journal
@@ -52,12 +55,11 @@ type NodeLog struct {
 	ended atomic.Bool
 }
 
-// OpenNodeLog begins the node log of a data directory. It calls [Drain] first.
-func OpenNodeLog(dataDir string) (*NodeLog, error) {
-	if err := Drain(dataDir); err != nil {
-		return nil, err
-	}
-	l, err := newNodeLog(dataDir, nodeLogSegment, &system{})
+// OpenNodeLog begins the node log of a data directory, on a disk of some bytes. [Drain] must have
+// emptied the last one.
+func OpenNodeLog(dataDir string, diskBytes int64) (*NodeLog, error) {
+	size := min(max(diskBytes/nodeLogShare/maxBatch, 1)*maxBatch, nodeLogSegment)
+	l, err := newNodeLog(dataDir, int(size), &system{})
 	if err == nil {
 		go l.run()
 	}
@@ -75,6 +77,7 @@ func newNodeLog(dataDir string, segmentBytes int, f files) (*NodeLog, error) {
 	writeInPlace(path)
 	id := segmentID{Journal: newJournalID()}
 	s := newSegments(path, f, segmentBytes, id, newManifest(path, f, extent{Journal: id.Journal}))
+	s.step = firstStep
 	l := &NodeLog{dir: dir, files: f, segments: s, next: newPieceBatch(s.buffer),
 		members: map[string]*member{}, wake: make(chan struct{}, 1)}
 	if err := cmp.Or(l.renew(), fsync.Dir(dataDir)); err != nil {
@@ -102,6 +105,7 @@ func (l *NodeLog) join(dir string, m *member) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.members[dir] = m
+	l.roll.members = append(l.roll.members, m)
 	return nil
 }
 
@@ -173,6 +177,7 @@ func (l *NodeLog) writeOffered() error {
 	if l.next.empty() {
 		return nil
 	}
+	l.roll.call(&l.next)
 	if err := l.flush(); err != nil || l.segments.id.Segment == l.lap.segment {
 		return err
 	}

@@ -40,7 +40,8 @@ func (l *NodeLog) renew() error {
 // that its segments lack. Otherwise they are empty.
 func (l *NodeLog) writeLap(copies func(*member) bool) error {
 	start := l.segments.position
-	for _, m := range l.allMembers() {
+	l.roll.members = l.allMembers()
+	for _, m := range l.roll.members {
 		end := m.writer.durable()
 		from, due := end, end
 		if copies(m) {

@@ -29,6 +29,8 @@ type member struct {
 	// due is the position up to which the log has the member's records only before the present lap.
 	// The log's busy protects it.
 	due uint64
+	// inWrite is the number of the last write with a part of its stream. busy protects it, too.
+	inWrite uint64
 	// leaving is held while the marker is removed.
 	leaving sync.Mutex
 }

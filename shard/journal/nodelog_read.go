@@ -14,11 +14,15 @@ import (
 // Logged is what a node log has of each journal.
 type Logged struct {
 	streams map[streamID]*loggedStream
+	// damage describes the first write that is invalid, or is empty.
+	damage string
 }
 
 // loggedStream is what a node log has of one stream.
 type loggedStream struct {
+	// pieces have data. first is the position of the first piece, which may have none.
 	pieces []piece
+	first  uint64
 	// reach is that of the last piece. unsure says that a part of the log behind that piece is
 	// missing or damaged, so more may have been durable.
 	reach  uint64
@@ -61,6 +65,7 @@ func (l *Logged) read(dir string) error {
 	if d.corrupt != nil || d.lostEnd() != nil {
 		l.addGap()
 	}
+	l.damage = d.torn
 	return nil
 }
 
@@ -85,6 +90,9 @@ func (l *Logged) scan(d *disk, s segment, size int64) {
 	for offset := int64(0); offset < size; {
 		h, data, err := d.scanner.batch(offset)
 		if err != nil || h.segmentID != s.segmentID {
+			if d.torn == "" {
+				d.noteTorn(s, offset)
+			}
 			offset += block
 			continue
 		}
@@ -111,10 +119,13 @@ func (l *Logged) addPieces(data []byte) {
 		}
 		s := l.streams[p.stream]
 		if s == nil {
-			s = &loggedStream{}
+			s = &loggedStream{first: p.from}
 			l.streams[p.stream] = s
 		}
-		s.pieces, s.reach, s.unsure = append(s.pieces, p), p.reach, false
+		if len(p.data) > 0 {
+			s.pieces = append(s.pieces, p)
+		}
+		s.reach, s.unsure = p.reach, false
 		data = rest
 	}
 }

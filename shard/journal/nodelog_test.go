@@ -572,7 +572,8 @@ func TestABusyNodeLog(t *testing.T) {
 		h.Abandon()
 	}
 	log.Abandon()
-	succeed(t, Drain(dir))
+	_, err = Drain(dir, Owner{})
+	succeed(t, err)
 	for _, h := range hosts {
 		h.cfg.NodeLog = nil
 		h.restart(len(h.log))

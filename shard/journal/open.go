@@ -103,7 +103,7 @@ func (j *Journal) open(state Loader) (*paxos.SavedState, error) {
 	if err := j.resume(d, r); err != nil {
 		return nil, err
 	}
-	j.incomplete, j.end = r.incomplete, j.ring.end.Load()
+	j.incomplete, j.discarded, j.end = r.incomplete, d.discarded(r), j.ring.end.Load()
 	j.archive = archive{journal: j, index: r.index, readers: map[paxos.ReplicaID]*reader{}}
 	saved := r.result()
 	if saved != nil && saved.Complete {
@@ -113,6 +113,14 @@ func (j *Journal) open(state Loader) (*paxos.SavedState, error) {
 		j.inRing = j.onDisk
 	}
 	return saved, nil
+}
+
+// discarded returns [Journal.Discarded].
+func (d *disk) discarded(r *replay) string {
+	if d.torn == "" && r.whole < d.end && r.incomplete == nil {
+		return fmt.Sprintf("the last %d bytes in %s are unfinished records, which were never acknowledged", d.end-r.whole, d.dir)
+	}
+	return d.torn
 }
 
 // load reads everything, and changes nothing.
@@ -248,7 +256,10 @@ func (j *Journal) resume(d *disk, r *replay) (err error) {
 			return err
 		}
 	}
-	j.inherit(d, s)
+	s.step = firstStep
+	if err := j.inherit(d, s, r.damaged); err != nil {
+		return err
+	}
 	j.writer = &writer{ring: j.ring, segments: s, shared: shared, wrote: j.cfg.Wrote, limit: uint64(j.cfg.RingBytes / 2),
 		wake: make(chan struct{}, 1), closing: make(chan struct{}), killed: make(chan struct{}), ended: make(chan struct{})}
 	if shared {
@@ -282,27 +293,39 @@ func (j *Journal) joinNodeLog() error {
 	if err := log.join(j.cfg.Dir, w.member); err != nil {
 		return err
 	}
-	return writeMarker(j.cfg.Dir, j.files)
+	return writeMarker(j.cfg.Dir, 0, j.files)
 }
 
-// inherit adds the files of earlier processes to those that may be reused one day.
-func (j *Journal) inherit(d *disk, s *segments) {
+// inherit takes over the files of earlier processes. It removes those that hold no part of the
+// stream, so no series of starts takes more space than one. After a damage it keeps them.
+func (j *Journal) inherit(d *disk, s *segments, damaged bool) error {
 	var used []usedSegment
+	var left []string
 	for _, old := range d.segments {
 		if old.first < s.used[0].first {
 			used = append(used, usedSegment{number: old.Segment, first: old.first})
 		} else {
-			s.spare = append(s.spare, old.Segment)
+			left = append(left, numbered(j.cfg.Dir, segmentPrefix, old.Segment))
 		}
 	}
 	s.used = append(used, s.used...)
-	s.spare = append(s.spare, d.spare...)
+	for _, n := range d.spare {
+		left = append(left, numbered(j.cfg.Dir, segmentPrefix, n))
+	}
 	for _, n := range d.useless {
-		_ = j.files.remove(numbered(j.cfg.Dir, checkpointPrefix, n))
+		left = append(left, numbered(j.cfg.Dir, checkpointPrefix, n))
+	}
+	for _, path := range left {
+		if !damaged {
+			_ = j.files.remove(path) // the next start finds it again
+		} else if err := setUnused(path, "", j.files); err != nil {
+			return err
+		}
 	}
 	if len(j.kept) == 2 {
 		s.needed.Store(j.kept[0])
 	}
+	return nil
 }
 
 // Remove deletes the journal in a directory, with its ring. No process may use it.

@@ -55,6 +55,8 @@ func cutPiece(b []byte) (p piece, rest []byte, ok bool) {
 type pieceBatch struct {
 	buffer []byte // has room for the header, and then the pieces
 	added  []addedPiece
+	// number counts the writes.
+	number uint64
 }
 
 // addedPiece says how far a write takes the stream of a member, and when that was copied.
@@ -73,6 +75,7 @@ func (b *pieceBatch) full() bool { return cap(b.buffer)-len(b.buffer) <= pieceHe
 func (b *pieceBatch) batch() batch { return batch{buffer: b.buffer} }
 
 func (b *pieceBatch) reset() {
+	b.number++
 	clear(b.added)
 	b.buffer, b.added = b.buffer[:headerSize], b.added[:0]
 }
@@ -89,6 +92,7 @@ func (b *pieceBatch) add(m *member, from, end uint64) uint64 {
 	p.reach = max(p.end(), m.logged.Load())
 	p.putHead(free)
 	b.buffer = b.buffer[:len(b.buffer)+pieceHead+len(p.data)]
+	m.inWrite = b.number
 	b.added = append(b.added, addedPiece{m, p.end(), sinceStart()})
 	return p.end()
 }

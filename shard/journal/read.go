@@ -2,6 +2,7 @@ package journal
 
 import (
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -13,7 +14,7 @@ import (
 
 var (
 	// ErrNewer refuses files of a later version. What they mean is not known.
-	ErrNewer = errors.New("written by a newer version of anode: start that version, or empty the directory, and the replica copies its data from the others")
+	ErrNewer = errors.New("written by a newer version of anode: start that version, or move the directory away, and the replica copies its data from the other members if it has any")
 	// ErrForeign refuses the files of another replica.
 	ErrForeign = errors.New("the journal belongs to another replica")
 
@@ -80,6 +81,10 @@ type disk struct {
 	expected extent
 	// logReach is a position that the node log has reached, as the newest segment shows.
 	logReach uint64
+	// stopped says that the last batch has that flag. torn describes an invalid write behind it, or
+	// is empty.
+	stopped bool
+	torn    string
 }
 
 // readSegments reads the first batch of each segment, the newest first. If it cannot read a
@@ -177,6 +182,9 @@ func (d *disk) replay(r *replay) error {
 			_ = f.Close()
 			return err
 		}
+		if last {
+			d.noteTorn(s, offset)
+		}
 		if info, err := f.Stat(); last && (err != nil || d.continues(s, offset, info.Size())) {
 			d.corrupt = errCorrupt
 		}
@@ -212,6 +220,19 @@ func (d *disk) readSegment(s segment, r *replay) (offset int64) {
 		}
 	}
 	return offset
+}
+
+// noteTorn looks whether the invalid block at an offset was meant to continue the stream. A damage
+// can hit any field, so one of two in its header is enough.
+func (d *disk) noteTorn(s segment, offset int64) {
+	var h header
+	if _, err := binary.Decode(d.scanner.bytes(offset, headerSize), le, &h); err != nil {
+		return
+	}
+	if h.segmentID == s.segmentID || h.Magic == batchMagic && h.Position == d.end && h.Length > 0 {
+		d.torn = fmt.Sprintf("the write at byte %d of %s is invalid: either a crash has torn it before it was acknowledged, "+
+			"or the disk has damaged it", offset, numbered(d.dir, segmentPrefix, s.Segment))
+	}
 }
 
 // continues reports whether a valid batch begins a write after an invalid batch of the last

@@ -151,7 +151,7 @@ func (j *Journal) continueAfterGap() (err error) {
 	defer j.ring.catch(debug.SetPanicOnFault(true), &err)
 	w := j.writer
 	if w.member != nil {
-		if err := writeMarker(j.cfg.Dir, j.files); err != nil {
+		if err := writeMarker(j.cfg.Dir, 0, j.files); err != nil {
 			return err
 		}
 	}

@@ -12,8 +12,9 @@ import (
 // cost more than it saves. With a shared ring, only batches below this size are copied.
 const largeBatch = 128 << 10
 
-// extendBytes is the step in which large batches extend their file.
-const extendBytes = 16 << 20
+// A file grows ahead of its batches, in steps that double. They begin with firstStep, and end with
+// extendBytes for large batches and maxBatch for small ones.
+const firstStep, extendBytes = 64 << 10, 16 << 20
 
 // segments writes batches into files. Only one goroutine uses it.
 type segments struct {
@@ -37,9 +38,14 @@ type segments struct {
 	needed atomic.Uint64
 
 	file file
-	// size is how much of the file was ever written, and reserved how far it was extended.
-	offset, size, reserved int64
-	previous               uint32
+	// size is how much of the file was ever written, and reserved how far it was extended. covered
+	// is the end of the furthest synced write of this process: only that size survives a power loss
+	// on every file system.
+	offset, size, reserved, covered int64
+	previous                        uint32
+	// step is the next one. It is 0 during a start and a stop, which so take only the space of their
+	// records.
+	step int64
 	// flags are added to those of the next write.
 	flags flags
 	// buffer and batches are reused for each write.
@@ -77,6 +83,7 @@ func (s *segments) seal(ring bool, batches []batch) (parts [][]byte, position ui
 	for _, b := range batches {
 		blocks := b.buffer[:wholeBlocks(len(b.buffer))]
 		clear(blocks[len(b.buffer):])
+		h.Flags |= b.flags
 		if b.middle == nil {
 			h.Previous = h.seal(b.buffer)
 			parts = append(parts, blocks)
@@ -99,9 +106,23 @@ func (s *segments) write(ring bool, batches ...batch) (size int64, err error) {
 		size, err = s.writeBatches(ring, batches)
 	}
 	if err == nil && s.offset > s.listedSize {
-		err = s.list(max(s.size, s.reserved))
+		err = s.list(s.cover())
 	}
 	return size, err
+}
+
+// cover returns the size that the manifest may claim for the newest segment. It writes the last
+// block of a file that is longer than all synced writes.
+func (s *segments) cover() int64 {
+	last := max(s.size, s.reserved)/block*block - block
+	if s.file != nil && last >= s.covered {
+		if err := s.file.write(last, filler(block)); err == nil {
+			s.covered = last + block
+		} else {
+			s.abandon(false) // the batches are synced, and the next ones begin another file
+		}
+	}
+	return s.covered
 }
 
 // list writes to the manifest that the newest segment has a size, and how far it goes.
@@ -132,10 +153,11 @@ func (s *segments) writeBatches(ring bool, batches []batch) (size int64, err err
 		}
 	}
 	parts, position, sum := s.seal(ring, batches)
-	if end := s.offset + size; size < largeBatch {
-		err = s.grow(end)
-	} else {
-		s.extend(end + extendBytes - end%extendBytes)
+	switch end := s.offset + size; {
+	case size < largeBatch && end > s.size:
+		err = s.grow(end, end+s.ahead(maxBatch))
+	case size >= largeBatch && end > max(s.size, s.reserved):
+		s.extend(end + s.ahead(extendBytes))
 	}
 	if err == nil {
 		err = s.file.write(s.offset, parts...)
@@ -153,7 +175,8 @@ func (s *segments) writeBatches(ring bool, batches []batch) (size int64, err err
 	u := &s.used[len(s.used)-1]
 	u.written, u.newest = true, s.offset
 	s.offset, s.position, s.previous = s.offset+size, position, sum
-	s.size = max(s.size, s.offset) // grow must not overwrite the batches
+	s.size = max(s.size, s.offset)
+	s.covered = max(s.covered, s.offset)
 	return size, nil
 }
 
@@ -176,7 +199,7 @@ func (s *segments) begin() error {
 	}
 	s.id.Segment++
 	s.file, s.size, s.offset, s.previous = f, size, 0, 0
-	s.reserved, s.listedSize = 0, 0
+	s.reserved, s.covered, s.listedSize = 0, 0, 0
 	return nil
 }
 
@@ -219,8 +242,24 @@ func (s *segments) removeUpTo(number uint64) {
 	}
 }
 
-// zeros is shared by all journals, and never changed.
-var zeros = sync.OnceValue(func() []byte { return aligned(maxBatch) })
+// fillerBytes is shared by all journals, and never changed. It has zeros, and a mark at its end, so
+// that the end of a file is never a hole.
+var fillerBytes = sync.OnceValue(func() []byte {
+	const mark = "anode: the end of the space for further records\n"
+	b := aligned(maxBatch)
+	copy(b[maxBatch-len(mark):], mark)
+	return b
+})
+
+// filler returns whole blocks that are no batches.
+func filler(n int64) []byte { return fillerBytes()[maxBatch-n:] }
+
+// ahead takes a step, and returns by how much the file is to be longer than its batches.
+func (s *segments) ahead(most int64) int64 {
+	step := min(s.step, most)
+	s.step = max(s.step, min(2*step, most))
+	return step
+}
 
 // extend tries to make the file longer than the next write needs it.
 func (s *segments) extend(size int64) {
@@ -230,15 +269,17 @@ func (s *segments) extend(size int64) {
 	}
 }
 
-// grow fills the file with zeros. A sync is much faster when it need not change the file's size.
-func (s *segments) grow(end int64) error {
-	for s.size < end {
-		n := min(maxBatch, s.limit-s.size)
-		if err := s.file.write(s.size, zeros()[:n]); err != nil {
-			return err
-		}
-		s.size += n
+// grow fills the file from the end of the next write up to a size. A sync is much faster when it
+// need not change the file's size.
+func (s *segments) grow(end, size int64) error {
+	size = min(size, s.limit)
+	if size <= end {
+		return nil
 	}
+	if err := s.file.write(end, filler(size-end)); err != nil {
+		return err
+	}
+	s.size, s.covered = size, max(s.covered, size)
 	return nil
 }
 

@@ -27,7 +27,7 @@ func mixBatches(t *testing.T) string {
 		h.extend(1, each)
 		h.awaitDisk()
 	}
-	if written.Load() > batches*(each+2*block) {
+	if written.Load() > batches*(each+3*block) {
 		return "zeros are written before large batches"
 	}
 	h.extend(1, 100)
@@ -76,7 +76,7 @@ func TestAGrowingSegmentLeavesNoGarbage(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for s.size < s.limit {
-		if err := s.grow(s.size + 1); err != nil {
+		if err := s.grow(s.size, s.size+maxBatch); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -21,6 +21,7 @@ type simNode struct {
 	disk   *simDisk
 	log    *NodeLog // nil while the node is down, or runs without one
 	shards []*simShard
+	notes  []string // of the last drain
 }
 
 // simShard is a replica of a simNode.
@@ -76,7 +77,7 @@ func (n *simNode) start(withLog bool) (wrong string, err error) {
 func (n *simNode) startLog(withLog bool) (err error) {
 	n.disk.trace("start; with a log:", withLog)
 	n.disk.dead = false
-	if err = drainAll(n.dir, 1, simSegment, n.disk.files); err == nil && withLog {
+	if n.notes, err = drainAll(n.dir, Owner{Cluster: 1, Bootstrap: 2}, 1, simSegment, n.disk.files); err == nil && withLog {
 		n.log, err = newNodeLog(n.dir, simLogSegment, n.disk.files())
 	}
 	return err

@@ -12,6 +12,7 @@ type batch struct {
 	// middle is nil, or the blocks of the ring that belong after the first block of buffer. They
 	// are in the window of the ring, so they do not change until the write has ended.
 	middle []byte
+	flags  flags
 }
 
 // length returns the length of the data.

@@ -18,14 +18,18 @@ const trimmedShare = 64
 // One goroutine at a time may call it, but not the replica's: it waits for the disk.
 func (j *Journal) Trim(ctx context.Context) {
 	j.trimmed.Store(true)
-	for _, number := range j.takeUnneeded() {
+	j.removeSegments(ctx, j.takeUnneeded())
+	if log := j.cfg.NodeLog; log != nil && ctx.Err() == nil {
+		log.trim()
+	}
+}
+
+func (j *Journal) removeSegments(ctx context.Context, numbers []uint64) {
+	for _, number := range numbers {
 		if ctx.Err() != nil {
 			return // the next start finds the rest again
 		}
 		_ = j.files.remove(numbered(j.cfg.Dir, segmentPrefix, number)) // likewise
-	}
-	if log := j.cfg.NodeLog; log != nil {
-		log.trim()
 	}
 }
 

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"math"
+	"math/bits"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -16,16 +17,36 @@ type Stats struct {
 	SinceCheckpoint int64  // bytes on disk
 	// Oldest is when the oldest record was appended that is not on disk, or earlier; zero if there
 	// is none.
-	Oldest     time.Time
+	Oldest time.Time
+	// Unwritten is the length of the records that no segment has yet.
+	Unwritten int64
+	// Stalled is since when a write to the segments hangs or fails, or zero. Failing says that it
+	// has failed. Meanwhile the node log may make records durable.
+	Stalled    time.Time
+	Failing    bool
 	Checkpoint CheckpointStats // the last one
 	Syncs      uint64
 	SyncTotal  time.Duration
 	SyncMax    time.Duration
+	SyncTimes  SyncTimes
 	Failures   uint64
 	LastError  error // of a write; stays when later ones succeed
 }
 
+// SyncTimes counts synced writes by how long they took. Each bucket counts twice as long a time as
+// the one before, see [SyncBound].
+type SyncTimes [19]uint64
+
+const firstSyncBound = 125 * time.Microsecond
+
+// SyncBound returns the longest time that a bucket counts, and false for the last one, which has no
+// bound.
+func SyncBound(bucket int) (time.Duration, bool) {
+	return firstSyncBound << bucket, bucket < len(SyncTimes{})-1
+}
+
 func (s *Stats) countSync(took time.Duration) {
+	s.SyncTimes[min(bits.Len64(uint64(max(took-1, 0)/firstSyncBound)), len(s.SyncTimes)-1)]++
 	s.Syncs++
 	s.SyncTotal += took
 	s.SyncMax = max(s.SyncMax, took)
@@ -176,15 +197,18 @@ func (w *writer) write(ring bool, batches ...batch) error {
 	if w.member != nil && w.member.logged.Load() > w.segments.position {
 		w.segments.flags = inNodeLog
 	}
-	began := time.Now()
+	began := w.beginWrite()
 	size, err := w.segments.write(ring, batches...)
 	took := time.Since(began)
 	if err != nil {
 		w.countFailure(err)
-		return err
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.stats.Failing = err != nil; err != nil {
+		return err
+	}
+	w.stats.Stalled = time.Time{}
 	w.stats.countSync(took)
 	w.stats.Position = w.segments.position
 	w.stats.SinceCheckpoint += size
@@ -193,6 +217,17 @@ func (w *writer) write(ring bool, batches ...batch) error {
 	w.ring.begin.Store(w.segments.position)
 	w.synced.Store(w.segments.position)
 	return nil
+}
+
+// beginWrite returns the time. It counts as the beginning of a stall until a write succeeds.
+func (w *writer) beginWrite() time.Time {
+	now := time.Now()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.stats.Stalled.IsZero() {
+		w.stats.Stalled = now
+	}
+	return now
 }
 
 func (w *writer) countFailure(err error) {

@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/backupage"
@@ -27,8 +25,8 @@ type diskFacts struct {
 func (f *diskFacts) watch(run context.Context, dir string) {
 	for again := true; again; again = wait.Sleep(run, watchEvery) {
 		f.task.step()
-		if s := (unix.Statfs_t{}); unix.Statfs(dir, &s) == nil {
-			f.room.Store(new(int64(s.Bavail * uint64(s.Bsize))))
+		if _, free, err := statDisk(dir); err == nil {
+			f.room.Store(&free)
 		} else {
 			f.room.Store(nil)
 		}

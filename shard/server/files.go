@@ -41,6 +41,7 @@ type fileWatch struct {
 	problems *health.Reported
 
 	socket commandSocket
+	unused unusedFiles
 	// asked takes requests for a check. The answer is whether a repair can go on.
 	asked chan chan bool
 	ended <-chan struct{} // closed when the node stops
@@ -86,6 +87,7 @@ func (w *fileWatch) watch(run context.Context) {
 			return // the journals may be closed
 		}
 		w.report(time.Now(), &found)
+		w.unused.remove(w.cfg, w.hosted.all())
 		if answer != nil {
 			answer <- found.repairing
 		}

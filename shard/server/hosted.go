@@ -39,6 +39,9 @@ type hosted struct {
 	// checkpointing is set while a goroutine looks for a checkpoint that is due, or writes one.
 	checkpointing atomic.Bool
 	leftovers     leftovers
+	space         replicaSpace
+	// recovered: the replica has taken part with a complete journal since it started.
+	recovered atomic.Bool
 	// offload is nil if the replica has none. Then noOffload says why, if it should have one.
 	offload   *offload.Replica
 	noOffload error
@@ -67,6 +70,8 @@ type hosted struct {
 	end  context.CancelFunc
 	done chan struct{}
 	err  error // set before done is closed
+	// unflushed is why the journal could not be closed. It is set before done is closed, too.
+	unflushed error
 
 	// ringBytes is the Ring of the memory plan when the replica started, and 0 before.
 	ringBytes atomic.Int64

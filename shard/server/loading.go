@@ -31,7 +31,7 @@ import (
 func (n *Node) loadReplicas(run context.Context) error {
 	n.hostFirst()
 	n.memory.Loading.Store(true)
-	if err := n.journals.openLog(); err != nil {
+	if err := n.journals.openLog(journal.Owner{Cluster: wire.ClusterID(n.topology().Cluster), Bootstrap: n.bootstrap.Load()}); err != nil {
 		return err
 	}
 	replicas := slices.Clone(n.hosted.all())

@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// historyShare is the divisor of a node's memory for the histories of all its replicas.
+	// historyShare is the divisor of a node's memory, and of its disk, for the histories of all its
+	// replicas.
 	historyShare = 16
 	// clientShare is that for the TCP connections of clients.
 	clientShare = 8
@@ -150,6 +151,9 @@ func (n *Node) historyBytes() int64 {
 	limit := cmp.Or(n.cfg.WatchHistory, changelog.DefaultBytes)
 	if p := n.memory.Plan(); p.Limit != 0 {
 		limit = min(limit, p.Limit/historyShare/p.Replicas)
+	}
+	if total := n.space.current().total; total != 0 { // checkpoints have it, and no delete frees it
+		limit = min(limit, total/historyShare/n.memory.Plan().Replicas)
 	}
 	return limit
 }

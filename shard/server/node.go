@@ -52,6 +52,7 @@ type Node struct {
 
 	offloads offloads
 	journals journals
+	space    diskSpace
 	files    fileWatch
 	status   reporter
 
@@ -79,9 +80,10 @@ func newNode(cfg Config, data *dataDir) *Node {
 	n.blocked = blockedPorts{problems: &n.problems, of: map[string]map[wire.Addr]error{}}
 	n.offloads = offloads{cfg: &n.cfg, problems: &n.problems, wg: &n.wg}
 	n.journals = journals{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, secrets: n.secrets, beat: n.startedAt,
-		loads: process.NewLoads(n.memory, cfg.OwnProcess), due: make(chan struct{}, 1), turns: checkpointTurns()}
+		loads: process.NewLoads(n.memory, cfg.OwnProcess), due: make(chan struct{}, 1), turns: checkpointTurns(), space: &n.space}
+	n.space = diskSpace{dir: cfg.DataDir, hosted: &n.hosted, due: n.journals.due, outdated: make(chan struct{}, 1)}
 	n.files = fileWatch{cfg: &n.cfg, data: data, hosted: &n.hosted, log: &n.journals.log, problems: &n.problems, asked: make(chan chan bool)}
-	n.status = reporter{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, audit: n.audit, started: make(chan struct{}), outdated: make(chan struct{}, 1)}
+	n.status = reporter{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, space: &n.space, audit: n.audit, started: make(chan struct{}), outdated: make(chan struct{}, 1)}
 	n.status.provisional.Store(cfg.Provisional)
 	n.status.summary.Store(&summary{at: time.Now(), Node: status.Node{Name: cfg.Name, Starting: true}})
 	return n
@@ -155,6 +157,8 @@ func (n *Node) startServices(run context.Context) {
 	}
 	n.wg.Go(func() { n.status.watch(run, n.examine, n.view) })
 	if n.cfg.Durability != Memory {
+		n.space.measure()
+		n.goWithDisk(run, n.space.watch)
 		n.goWithDisk(run, n.journals.writeCheckpoints)
 	}
 	n.goWithDisk(run, n.files.watch)
@@ -377,12 +381,13 @@ func (n *Node) ended() {
 	})
 }
 
-// Wait waits until the node has stopped. It returns why, or nil if it was asked to.
+// Wait waits until the node has stopped. It returns why, or nil if it was asked to and its disk
+// has all writes.
 func (n *Node) Wait() error {
 	n.ended()
 	errs := []error{n.failed}
 	for _, s := range n.hosted.all() {
-		errs = append(errs, s.err)
+		errs = append(errs, s.err, s.unflushed)
 	}
 	return errors.Join(errs...)
 }

@@ -120,6 +120,7 @@ func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64
 	}
 	if n.cfg.Durability == Async && n.offloads.noAck == "" {
 		cfg.PinDir, cfg.LossWindow = s.pinDir, wire.Duration(n.cfg.LossWindow)
+		cfg.ShortOfSpace = func() bool { return n.space.low() || s.space.dead.Load() }
 	}
 	kernel, err := n.offloads.ofReplica(s, cfg)
 	if err != nil {
@@ -219,6 +220,7 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 	})
 	if s.journal != nil {
 		machine.SetJournal(s.journal.HasState)
+		machine.SetSpace(n.space.of(s))
 	}
 	machine.SetMemory(share, v.Metadata.Shard(news.Shard).Members)
 	n.copyRejected(id, "", nil)

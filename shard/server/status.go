@@ -41,6 +41,7 @@ type reporter struct {
 	cfg    *Config
 	hosted *hostedSet
 	memory *process.Memory
+	space  *diskSpace
 	audit  *audit.Log
 	// started is closed when [Start] returns.
 	started chan struct{}
@@ -79,6 +80,8 @@ func (r *reporter) watch(run context.Context, examine func(context.Context) (*he
 		if run.Err() != nil {
 			return // the replicas end because the node stops
 		}
+		r.space.noteDead(state)
+		r.hosted.noteRecovered(state.Replicas)
 		r.logLosses(state.Replicas)
 		log.Changes(time.Now(), state, problems)
 	}
@@ -120,7 +123,7 @@ func (n *Node) Problems(ctx context.Context) []admin.Problem {
 // examine returns the state of the node, and the problems that follow from it.
 func (n *Node) examine(ctx context.Context) (*health.Node, []admin.Problem) {
 	state := &health.Node{
-		Durability: n.cfg.Durability.String(), LossWindow: n.cfg.LossWindow, DataDir: n.cfg.DataDir,
+		Durability: n.cfg.Durability.String(), LossWindow: n.cfg.LossWindow, DataDir: n.cfg.DataDir, Space: n.space.describe(),
 		Decide: n.deciding(), Cores: runtime.GOMAXPROCS(0), IdleCores: process.IdleCores(os.DirFS("/proc")),
 	}
 	state.Replicas, state.Learners, state.Reported = n.askMembers(ctx)

@@ -342,7 +342,7 @@ func (s *Shard) serves(c *Cluster) {
 			return int(m.Replica) == i
 		})
 		switch {
-		case (missing < 0 && r.Status == takesPart || r.Status == recovering) && c.Node(r.Node).has(s.Shard, admin.CauseDisk, admin.CauseUnsynced):
+		case (missing < 0 && r.Status == takesPart || r.Status == recovering) && c.Node(r.Node).has(s.Shard, admin.CauseDisk, admin.CauseDiskSpace, admin.CauseUnsynced):
 			r.Status = badDisk
 		case missing < 0 && r.Status == takesPart && c.Node(r.Node).missesLeader(s.Shard):
 			r.Status = cutOff
