@@ -123,14 +123,14 @@ var versionScenarios = []struct {
 		}
 	}},
 	{"the first condition that fails is named", "requirement-hides-earlier own-write-keeps-version", feature.Newest, requirementsRunInOrder},
-	{"a shard below the level says so", "requirement-sent-below-level", feature.LastRelease, func(v *versioned) {
+	{"a shard below the level says so", "requirement-sent-below-level", feature.Oldest, func(v *versioned) {
 		version := v.write("1", v.a)
 		p, err := v.db.Lookup(v.ctx, v.a)
 		ensure(err == nil && p.Version == version, p, err)
 		err = v.require(v.a, version, v.b)
 		ensure(errors.Is(err, client.ErrUnsupported) && strings.Contains(err.Error(), "feature level 18"), err)
 	}},
-	{"a node that ignores the request for versions is noticed", "missing-version-unnoticed", feature.LastRelease, func(v *versioned) {
+	{"a node that ignores the request for versions is noticed", "missing-version-unnoticed", feature.Oldest, func(v *versioned) {
 		v.write("1", v.a)
 		v.on(0, func(g *fakeShard) {
 			g.watch = func(fr wire.Frame) {

@@ -27,7 +27,7 @@ func newCluster(w *world, plan Plan) *cluster {
 		c.situations[string(plan.geography)]++
 	}
 	if plan.OlderLevel {
-		c.situations[lastReleaseRun]++
+		c.situations[olderLevelRun]++
 	}
 	c.deleted = map[string]bool{}
 	c.expiries = newExpiries()

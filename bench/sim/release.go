@@ -8,16 +8,16 @@ import (
 )
 
 // Feature levels. Every shard begins with a log below [feature.Oldest], and its first leader raises
-// it. Some runs then stay at the level of the last release until all replicas have restarted.
+// it. Some runs then stay at that level until all replicas have restarted.
 
 const (
-	// lastReleaseRuns is the share of such runs, besides those with large values.
-	lastReleaseRuns = 0.15
-	lastReleaseRun  = "run that begins at the feature level of the last release"
+	// olderLevelRuns is the share of such runs, besides those with large values.
+	olderLevelRuns = 0.15
+	olderLevelRun  = "run that begins at the oldest feature level"
 )
 
-func (p *Plan) drawLastRelease(seed int64) {
-	p.OlderLevel = p.OlderLevel || rand.New(rand.NewSource(seed^0x72656c65617365)).Float64() < lastReleaseRuns
+func (p *Plan) drawOlderLevel(seed int64) {
+	p.OlderLevel = p.OlderLevel || rand.New(rand.NewSource(seed^0x72656c65617365)).Float64() < olderLevelRuns
 }
 
 // firstLevel returns the newest feature level that a replica knows before its first restart.
@@ -26,7 +26,7 @@ func (p Plan) firstLevel() wire.Level {
 		return p.storedLevel
 	}
 	if p.OlderLevel {
-		return feature.LastRelease
+		return feature.Oldest
 	}
 	return feature.Newest
 }

@@ -154,7 +154,7 @@ func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation
 	plan.drawJournal(seed)
 	plan.drawEarly(seed)
 	plan.drawLarge(seed)
-	plan.drawLastRelease(seed)
+	plan.drawOlderLevel(seed)
 	plan.drawCrowd(seed)
 	if swarm {
 		plan.drawSizes(seed)

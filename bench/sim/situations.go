@@ -61,7 +61,7 @@ func Situations(loss bool) (all []Situation) {
 		turnUsed, turnResent, turnHeld, turnDied, heldWrote, clientClosed, lockWaited, lockLost,
 		readOnlyOneRound, readOnlyValidated, readOnlyInSteps, scanOneRound, readByClient, readDeposed,
 		sharedRead, sharedSkipped, mergedCommit, mergedAcross, mergedSum, mergedResent, mergedLeft, mergedAsked,
-		lastCommit, pipelinedCommit, withdrawnByClient, withdrawnVote, lastReleaseRun,
+		lastCommit, pipelinedCommit, withdrawnByClient, withdrawnVote, olderLevelRun,
 		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastTimestamp, pastTooOld, pastAbandons,
 		kernelAlone, kernelFencedBetween, kernelFenceFound, kernelGapResumed, kernelFullResumed, kernelSwitched, kernelDetached,
 		kernelClaimed, kernelClaimLost, kernelPlain, kernelStored, kernelRecorded, kernelCounted, kernelBroadcast, kernelFences, kernelExhausted,
@@ -74,7 +74,7 @@ func PowerSituations() []Situation {
 		within(soon, coldWithout, servedAlone, coldMerged, powerAll, powerSync, powerRecovering, powerForming, powerElecting, powerHung,
 			outageSeconds, outageMinutes, wholeLost, fastCommit, diedSending, settledCommits, settledAborts, kernelStored,
 			sharedRead, mergedCommit, mergedAcross, mergedResent, lastCommit, pipelinedCommit, halfLost,
-			withdrawnByClient, withdrawnVote, lastReleaseRun))
+			withdrawnByClient, withdrawnVote, olderLevelRun))
 }
 
 // accessSituations lists the situations of runs with access control.

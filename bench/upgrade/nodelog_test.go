@@ -3,33 +3,24 @@
 package upgrade
 
 import (
-	"strings"
+	"fmt"
 	"syscall"
 	"testing"
+
+	"github.com/anodekv/anode/internal/feature"
 )
 
-// The last release knows no node log. It refuses the journals of a killed node, whose newest writes
-// it would miss, and takes them after an orderly stop.
-func TestTheLastReleaseRefusesJournalsThatNeedTheNodeLog(t *testing.T) {
+// Nodes can go back to the last release after a kill, when the newest writes are in their node logs.
+func TestTheLastReleaseReadsTheNodeLog(t *testing.T) {
 	withBuilds(t, func(t *testing.T, old, now build) {
 		c := newCluster(t, 2)
-		startAll := func(b build) {
-			for i := range c.nodes {
-				c.start(i, b, "ANODE_FEATURE_LEVEL=17")
-			}
-			c.awaitReady()
+		for i := range c.nodes {
+			c.start(i, now, fmt.Sprint("ANODE_FEATURE_LEVEL=", feature.LastRelease))
 		}
-		startAll(now)
+		c.awaitReady()
 		c.run(now, "put", "last", "write")
 		c.stopAll(syscall.SIGKILL)
-		for _, args := range [][]string{{"serve"}, {"backup", c.path("backup")}} {
-			if _, errs, exit := c.try(old, append(args, "--config", "anode.yaml")...); exit <= 0 || !strings.Contains(errs, "newer version") {
-				t.Errorf("%s: exit code %d: %s", args[0], exit, errs)
-			}
-		}
-		startAll(now)
-		c.stopAll(syscall.SIGTERM)
-		startAll(old)
+		c.startAll(old)
 		if got := c.run(old, "get", "last"); got != "write\n" {
 			t.Errorf("the last write is %q", got)
 		}

@@ -16,7 +16,7 @@ import (
 )
 
 // lastRelease is the commit whose programs and nodes must keep working.
-const lastRelease = "d5515ba5"
+const lastRelease = "49d7ff04"
 
 // build is a source tree and its binary.
 type build struct{ source, anode string }

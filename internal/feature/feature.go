@@ -68,5 +68,5 @@ const (
 	// Newest is the newest level that this version of the program knows.
 	Newest = Gate
 	// LastRelease is the newest level of the last release.
-	LastRelease = Withdraw
+	LastRelease = Gate
 )

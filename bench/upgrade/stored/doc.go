@@ -7,7 +7,8 @@
 //   - dump.tar.gz and backup.tar.gz: a dump, and the backup of one node;
 //   - stopped.tar.gz, killed.tar.gz and power-loss.tar.gz: the data directories of three nodes with
 //     the durability async. After the kill, the last write is only in the rings;
-//   - killed-sync.tar.gz: those of three nodes with the durability sync.
+//   - killed-sync.tar.gz: those of three nodes with the durability sync. If the release has a node
+//     log, the last write is only there.
 //
 // The first release had only dumps.
 package stored

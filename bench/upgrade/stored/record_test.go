@@ -99,9 +99,19 @@ func (r recorder) recordDirectories() {
 	r.pack("stopped", directories...)
 
 	r.env[0] = "ANODE_DURABILITY=sync"
-	r.start(3)
-	writeLast("killed-sync")
-	r.stop(syscall.SIGKILL)
+	r.await("the kill comes before the journals write their segments", func() error {
+		for _, name := range directories {
+			r.must(os.RemoveAll(r.path(name)))
+		}
+		r.tar("-xzf", r.release.file("stopped.tar.gz"))
+		r.start(3)
+		writeLast("killed-sync")
+		r.stop(syscall.SIGKILL)
+		if r.release.level < nodeLogLevel {
+			return nil
+		}
+		return r.onlyInNodeLogs("killed-sync")
+	})
 	r.pack("killed-sync", directories...)
 }
 

@@ -26,10 +26,14 @@ type release struct {
 
 var releases = []release{
 	{"204c931", 0}, {"7e64ab8", 6}, {"1cb7ce4e", 12}, {"9eaea2f9", 13}, {"33ce8261", 15}, {"66d01a84", 16}, {"d5515ba5", 17},
+	{"49d7ff04", 18},
 }
 
 // The levels from which releases store users, moved slots, and long members of Redis collections.
 const usersLevel, slotsLevel, longMembersLevel = 10, 12, 13
+
+// nodeLogLevel is the level of the first release with a node log.
+const nodeLogLevel = 18
 
 const (
 	// readerKey is the credential of a user who may read the keys that begin with "checkpoint/".

@@ -14,7 +14,7 @@ var (
 )
 
 // releases have the names of their commits.
-var releases = []string{"204c931", "7e64ab8", "1cb7ce4e", "9eaea2f9", "33ce8261", "66d01a84", "d5515ba5"}
+var releases = []string{"204c931", "7e64ab8", "1cb7ce4e", "9eaea2f9", "33ce8261", "66d01a84", "d5515ba5", "49d7ff04"}
 
 // diary returns the dates and commit hashes in a text, except the allowed ones. A date in code is
 // an example of input or output. A hash has both digits and letters.
