@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -235,7 +234,7 @@ func (l *NodeLog) Close() {
 		l.segments.removeSpare()
 		l.segments.removeUpTo(l.segments.id.Segment)
 		_ = l.files.remove(filepath.Join(l.segments.dir, manifestName))
-		_ = os.Remove(l.dir.Path())
+		removeEmptyDir(l.dir.Path())
 	})
 }
 
