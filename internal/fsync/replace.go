@@ -75,5 +75,10 @@ func (d byPath) Rename(from, to string) error {
 	if err := os.Rename(from, to); err != nil || d.unsynced {
 		return err
 	}
-	return Dir(filepath.Dir(to))
+	dir, err := os.Open(filepath.Dir(to))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return Name(dir, filepath.Base(to))
 }

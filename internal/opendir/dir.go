@@ -125,7 +125,7 @@ func (d *Dir) Rename(from, to string) error {
 	d.Forget(from)
 	d.Forget(to)
 	_ = d.CheckFile(to) // the next check tells what is wrong
-	return h.file.Sync()
+	return fsync.Name(h.file, to)
 }
 
 // Remove removes a file.

@@ -96,9 +96,8 @@ func (w *asyncWriter) release() {
 	idleWriters.all = append(idleWriters.all, w)
 }
 
-// writeAsync writes and syncs the parts. It fails with [errors.ErrUnsupported] if the file system
-// cannot do that asynchronously, and with EAGAIN if it cannot do it now. Then they have to be
-// written again.
+// writeAsync writes and syncs the parts, in a file for which [syncsInOneRequest] holds. It fails
+// with EAGAIN if the system cannot do that asynchronously. Then they have to be written again.
 func writeAsync(f *os.File, offset int64, parts ...[]byte) error {
 	w := takeAsyncWriter()
 	if w == nil {
@@ -114,14 +113,11 @@ func writeAsync(f *os.File, offset int64, parts ...[]byte) error {
 	n, err := w.do(&iocb{command: commandWrite, rwFlags: unix.RWF_DSYNC, file: uint32(f.Fd()),
 		data: uint64(uintptr(unsafe.Pointer(&w.parts[0]))), length: uint64(len(parts)), offset: offset})
 	clear(w.parts)
-	if err == nil && n < totalLen(parts) {
-		return unix.EAGAIN
-	}
 	switch {
-	case err == nil:
+	case err == nil && n == totalLen(parts):
 		return nil
-	case errors.Is(err, unix.EINVAL): // the request is unknown
-		err = errors.ErrUnsupported
+	case err == nil, errors.Is(err, unix.EINVAL): // the write is short, or the request is unknown
+		return unix.EAGAIN
 	}
 	return &os.PathError{Op: "write", Path: f.Name(), Err: err}
 }

@@ -25,6 +25,7 @@ func TestAsynchronousWrites(t *testing.T) {
 	}
 	defer opened.close()
 	f := opened.(*systemFile)
+	f.oneRequest = true // this test needs no durability
 	p, got := aligned(4*block), aligned(4*block)
 	readOnly, err := os.Open(f.Name())
 	if err != nil {
@@ -47,7 +48,7 @@ func TestAsynchronousWrites(t *testing.T) {
 		if info, err := f.Stat(); err != nil || info.Size() != offset+3*block {
 			t.Errorf("%s: the file has %d bytes, want %d, %v", way, info.Size(), offset+3*block, err)
 		}
-		if err := (&systemFile{File: readOnly, size: f.size}).write(0, p); !errors.Is(err, unix.EBADF) {
+		if err := (&systemFile{File: readOnly, size: f.size, oneRequest: true}).write(0, p); !errors.Is(err, unix.EBADF) {
 			t.Errorf("%s: a write to a file that is open for reading: %v", way, err)
 		}
 	}

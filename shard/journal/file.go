@@ -44,8 +44,8 @@ func (s *system) use(dir *opendir.Dir) { s.dir = dir }
 type systemFile struct {
 	*os.File
 	size int64
-	// blocking: the file system has no asynchronous writes.
-	blocking bool
+	// oneRequest: the file system syncs a write that asks for it. Otherwise a sync follows.
+	oneRequest bool
 }
 
 func (s *system) open(path string) (file, int64, error) {
@@ -65,7 +65,7 @@ func (s *system) open(path string) (file, int64, error) {
 		}
 		return s.open(path)
 	}
-	return &systemFile{File: f, size: info.Size()}, info.Size(), nil
+	return &systemFile{File: f, size: info.Size(), oneRequest: syncsInOneRequest(f)}, info.Size(), nil
 }
 
 func (s *system) rename(from, to string) error {
@@ -78,15 +78,15 @@ func (s *system) sync() error { return fsync.Dir(s.dir.Path()) }
 
 func (f *systemFile) close() { _ = f.Close() } // everything in it is synced
 
-// writeEach writes the parts one after the other, and does not sync them.
-func writeEach(f *os.File, offset int64, parts [][]byte) error {
+// writeThenSync writes the parts one after the other, and syncs them. That is durable by POSIX.
+func writeThenSync(f *os.File, offset int64, parts [][]byte) error {
 	for _, p := range parts {
 		if _, err := f.WriteAt(p, offset); err != nil {
 			return err
 		}
 		offset += int64(len(p))
 	}
-	return nil
+	return fsync.Data(f)
 }
 
 func totalLen(parts [][]byte) (n int) {

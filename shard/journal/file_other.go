@@ -14,11 +14,10 @@ func openDirect(dir *opendir.Dir, name string, flag int) (*os.File, error) {
 	return dir.OpenFile(name, flag)
 }
 
+func syncsInOneRequest(*os.File) bool { return false }
+
 func (f *systemFile) write(offset int64, parts ...[]byte) error {
-	if err := writeEach(f.File, offset, parts); err != nil {
-		return err
-	}
-	return f.Sync()
+	return writeThenSync(f.File, offset, parts)
 }
 
 func (*systemFile) extend(int64) bool { return false }

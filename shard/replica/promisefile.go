@@ -172,7 +172,7 @@ func (p *PromiseFile) write(block int, b []byte) error {
 		if _, err := f.WriteAt(b, int64(block)*promiseBlock); err != nil {
 			return err
 		}
-		return syncData(f)
+		return fsync.Data(f)
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/anodekv/anode/internal/fsync"
 	"github.com/anodekv/anode/shard/server"
 )
 
@@ -130,7 +131,7 @@ func timeSyncs(dir string) (took []time.Duration, err error) {
 	for i := 0; i < syncedWrites && err == nil; i++ {
 		began := time.Now()
 		if _, err = f.WriteAt(block, int64(i*syncedBytes)); err == nil {
-			err = syncData(f)
+			err = fsync.Data(f)
 		}
 		took = append(took, time.Since(began))
 	}

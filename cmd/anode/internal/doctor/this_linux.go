@@ -87,9 +87,6 @@ func ethtool(fd int, device string, question unsafe.Pointer) error {
 	return nil
 }
 
-// syncData returns when the data of a file is on stable storage.
-func syncData(f *os.File) error { return unix.Fdatasync(int(f.Fd())) }
-
 // free returns how many bytes a file system has room for.
 func free(path string) (int64, error) {
 	var s unix.Statfs_t

@@ -4,7 +4,6 @@ package doctor
 
 import (
 	"errors"
-	"os"
 	"runtime"
 	"time"
 )
@@ -15,8 +14,6 @@ func release() string { return runtime.GOOS }
 func offloads(string) map[string]bool { return nil }
 func hashedByAddress(string) []string { return nil }
 func driver(string) string            { return "" }
-
-func syncData(f *os.File) error { return f.Sync() }
 
 func free(string) (int64, error) { return 0, errors.ErrUnsupported }
 
