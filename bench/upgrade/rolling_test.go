@@ -68,8 +68,8 @@ func rollingUpgrade(t *testing.T, durability string) {
 		}
 		c.awaitNewestLevel()
 		b.awaitProgress()
-		c.await("a cluster that has run without the setting has encryption: on", func() error {
-			if out, errs, _ := c.try(now, "status"); !strings.Contains(out, "encryption: on;") {
+		c.await("a cluster that has run without the setting keeps encryption: required", func() error {
+			if out, errs, _ := c.try(now, "status"); !strings.Contains(out, "encryption: required") {
 				return errors.New(out + errs)
 			}
 			return nil

@@ -318,6 +318,7 @@ var (
 func (s *survey) metrics() {
 	_, _, plain, err := ask(0, http.MethodGet, "/metrics", "")
 	s.must(err)
+	plain = strings.ReplaceAll(plain, s.dir, "") // each cluster has another one
 	for _, m := range seriesLine.FindAllStringSubmatch(plain, -1) {
 		s.note("metric %s has the labels %s", m[1], labelValue.ReplaceAllString(m[2], ""))
 		if byChance := m[3] != "0" && (strings.Contains(m[2], "reason=") || strings.Contains(m[2], "cause=")); byChance {
