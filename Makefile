@@ -53,7 +53,7 @@ NODES := shard/server redis bench/history internal/opendir
 # `make commands` runs these. Their deadlines are real, and the race detector would see little: the
 # commands of anode run in processes of their own, and the Redis commands on large values are sequential.
 # A journal takes a disk for broken if a read needs ten seconds.
-COMMANDS := cmd/anode redis/internal/command shard/journal bench/upgrade/stored
+COMMANDS := cmd/anode redis/internal/command shard/journal bench/upgrade/stored internal/fsync
 # `make bpf-test` runs those of bpf, and all tests of these packages. `make slow` runs the others.
 LABORATORY := bench/offloadtest bench/netns bench/torture cmd/anode-lab
 # These need root for nearly everything.
