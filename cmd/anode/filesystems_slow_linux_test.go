@@ -81,3 +81,29 @@ func needTools(t *testing.T, tools ...string) {
 		succeeds(t, err)
 	}
 }
+
+// A node refuses storage in memory, however that is hidden. Each script mounts it at ./data, or
+// below that.
+func TestSlowHiddenMemoryIsRefused(t *testing.T) {
+	const (
+		prepare = `ip link set lo up; mkdir data lower "$1"; mount -t tmpfs -o size=77m tmpfs "$1"; mkdir "$1"/{upper,work}; `
+		layers  = ` -o "lowerdir=$PWD/lower,upperdir=$PWD/$1/upper,workdir=$PWD/$1/work" `
+		overlay = "mount -t overlay" + layers + "overlay data"
+		serve   = `; timeout 60 "$0" serve --data-dir data --offload off`
+	)
+	for name, c := range map[string]struct{ memory, mount, want string }{
+		"a space":         {"in memory", overlay, "an overlay on a tmpfs"},
+		"an equals sign":  {"in=memory", overlay, "an overlay on a tmpfs"},
+		"a relative path": {"memory", `(cd memory; mount -t overlay -o lowerdir=../lower,upperdir=upper,workdir=work overlay ../data)`, "an overlay on a tmpfs"},
+		"FUSE":            {"memory", "fuse-overlayfs" + layers + "data", "a FUSE file system on a tmpfs"},
+		"the node log":    {"memory", "mkdir data/nodelog; mount --bind memory data/nodelog", "nodelog is on a tmpfs"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			needTools(t, "fuse-overlayfs")
+			if out, _ := inNamespaces(t, "-ec", prepare+c.mount+serve, binary, c.memory); !strings.Contains(out, c.want) {
+				t.Errorf("%q is missing:\n%s", c.want, out)
+			}
+		})
+	}
+}

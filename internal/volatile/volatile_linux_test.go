@@ -34,7 +34,6 @@ func TestMounts(t *testing.T) {
 	}{
 		{overlay("volatile", ""), "a volatile overlay"},
 		{overlay("fsync", "volatile"), "a volatile overlay"},
-		{overlay("upperdir", "/dev/shm"), "an overlay on a tmpfs"},
 		{overlay("upperdir", "/only/on/the/host"), ""},
 		{procfs.MountInfo{FSType: "ext4", Source: "/dev/zram0"}, "the RAM disk /dev/zram0"},
 		{procfs.MountInfo{FSType: "ext4", Source: "/dev/nvme0n1p2"}, ""},
