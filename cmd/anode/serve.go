@@ -38,6 +38,9 @@ and key-file, clock-drift, tls-cert and tls-key.
 By default a write is acknowledged when most replicas have it on disk. So a node
 refuses a data directory in memory, such as a tmpfs, unless durability is set.
 
+No new cluster is founded while anode.founded exists beside anode.yaml. For a
+configuration in /etc/anode, the node or its service creates that file.
+
 The nodes of a bootstrap use one configuration file, except for "node", and
 for "admin" and "data-dir" if several nodes share a host. 'anode config
 example' prints a file with comments on all settings. Environment variables
@@ -208,6 +211,7 @@ func awaitNode(signaled context.Context, node *server.Node, kept *keptSettings, 
 		return cmp.Or(unreadyLines(node.Problems(signaled))...)
 	})
 	go kept.restore(running)
+	go markFounded(running, node, kept)
 	kept.log.Info("node started; stop it with SIGINT or SIGTERM")
 	return node.Wait()
 }

@@ -132,9 +132,7 @@ func TestSlowManualRunsAClusterByHand(t *testing.T) {
 	blocks := strings.Split(strings.ReplaceAll(section, "/etc/anode", dir+"/etc"), "```")
 	file := strings.NewReplacer("10.0.0.1, port: 7", host+", port: 7", "10.0.0.2, port: 7", host+", port: 8", "10.0.0.3, port: 7", host+", port: 9").
 		Replace(strings.TrimPrefix(blocks[1], "yaml"))
-	if err := os.WriteFile(filepath.Join(dir, "anode.yaml"), []byte(file), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	succeeds(t, os.Mkdir(dir+"/etc", 0o700), os.WriteFile(dir+"/etc/anode.yaml", []byte(file), 0o600))
 	command := func(line string, env ...string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", "umask 022; "+line)
 		cmd.Dir, cmd.Env = dir, append(append(os.Environ(), env...), "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))

@@ -20,10 +20,15 @@ import "github.com/anodekv/anode/txn/topology"
 //   - A node that says so to the bootstrap node drops the questions that it has asked itself. So it
 //     does not accept an old number in a late answer. It keeps them when others ask, because far
 //     nodes ask more often than answers arrive.
+//
+// If all nodes have lost their data directories, that looks like a first start. So a node with
+// [Config.Founded] draws no number. It also keeps the bootstrap node from drawing one, by the
+// second rule: it names another run in each answer.
 type bootstrap struct {
 	number     uint64 // 0 while it is not known
 	run        uint64 // number of this run of the process
 	bootstraps bool   // this is the bootstrap node
+	founded    bool   // see [Config.Founded]
 	others     []counterpart
 	draw       func() uint64 // returns random numbers other than 0
 }
@@ -81,6 +86,9 @@ func (f *bootstrap) mayDraw() bool { return f.bootstraps && f.number == 0 }
 func (f *bootstrap) asked(mayDraw bool) (number, run uint64) {
 	if mayDraw && f.number == 0 && !f.bootstraps { // the bootstrap node draws a number of its own, and needs nobody's
 		f.ask()
+	}
+	if f.founded {
+		return f.number, f.draw()
 	}
 	return f.number, f.run
 }

@@ -21,7 +21,7 @@ func (c *Core) ask() {
 		return
 	}
 	f := c.bootstrap
-	if f.bootstraps = c.claim.Self.Bootstraps; f.number == 0 {
+	if f.bootstraps = c.claim.Self.Bootstraps && !f.founded; f.number == 0 {
 		if f.conclude(); f.number != 0 { // there is no other node
 			c.beginMetadata(true)
 		}

@@ -43,6 +43,9 @@ type Config struct {
 	// Recalled: the bootstrap number was in the data directory. Unnumbered: a promise was there
 	// without one, so the cluster is not new.
 	Recalled, Unnumbered bool
+	// Founded: the cluster is known to exist, whatever the data directory has. No cluster is
+	// bootstrapped with this node. It can only learn the number of one.
+	Founded bool
 	// Overhead is how many bytes encryption adds to its frames.
 	Overhead int
 	Proofs   wire.AddressProofs
@@ -112,6 +115,7 @@ type Core struct {
 func New(cfg Config, file metadata.File) *Core {
 	c := &Core{cfg: cfg, known: file.Metadata.Clone(), file: file, view: &View{}, claim: claim{Claim: cfg.Claim}, greetedAt: never}
 	c.bootstrap = newBootstrap(c.known.Bootstrap, false, 0, cfg.Draw)
+	c.bootstrap.founded = cfg.Founded
 	c.changed()
 	return c
 }

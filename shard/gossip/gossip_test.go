@@ -20,7 +20,8 @@ type cluster struct {
 	top   topology.Topology
 	runs  []*process
 
-	overhead int // of encryption
+	overhead int      // of encryption
+	founded  []string // the nodes that start with [Config.Founded]
 	// delay is that of each message, and underWay has those that have not arrived.
 	delay    wire.Duration
 	underWay []letter
@@ -72,6 +73,7 @@ func (c *cluster) start(name, host string, disk metadata.File) *process {
 	p := &process{addr: netip.MustParseAddrPort(host + ":7000"), Core: New(Config{
 		Claim:  metadata.Claim{Self: metadata.Node{Name: name, Disk: disk.Disk, Host: host, Port: 7000, Bootstraps: name == "a"}, Held: disk.Name != ""},
 		Listed: slices.Clone(c.top.Nodes), Seeds: slices.Clone(c.top.Nodes), Draw: c.draw, Overhead: c.overhead,
+		Founded: slices.Contains(c.founded, name),
 		Resolved: func(host string) netip.Addr {
 			ip, _ := netip.ParseAddr(host)
 			return ip
@@ -258,5 +260,29 @@ func TestAListedNodeJoinsTheClusterOfTheOthers(t *testing.T) {
 	c.run(3 * HolderPatience)
 	if wrong := c.discord(); wrong != "" {
 		t.Error(wrong)
+	}
+}
+
+// All nodes have lost their volumes. One that knows of the cluster prevents a new one, whether or
+// not it is the bootstrap node. When a volume is back, the other nodes take its number.
+func TestAFoundedClusterIsNotBootstrappedAgain(t *testing.T) {
+	for _, founded := range [][]string{{"a"}, {"c"}, {"a", "b", "c"}} {
+		c := bootstrapped()
+		volume := c.runs[1].disk
+		c.founded = founded
+		for _, n := range c.top.Nodes {
+			c.start(n.Name, n.Host, c.emptyDisk())
+		}
+		c.run(2 * SilentAfter)
+		for _, p := range c.runs {
+			if p.Standing().Number != 0 {
+				t.Fatalf("%s has a new cluster, although %v know of one", p.Name(), founded)
+			}
+		}
+		c.start("b", "10.0.0.2", volume)
+		c.run(3 * HolderPatience)
+		if wrong := c.discord(); wrong != "" || c.runs[0].Standing().Number != volume.Metadata.Bootstrap {
+			t.Errorf("%v know of the cluster, and it does not go on: %s", founded, wrong)
+		}
 	}
 }

@@ -69,6 +69,11 @@ func (c *Config) dataPath() string {
 // for the first time.
 var notBootstrapped = admin.Problem{Cause: admin.CauseBootstrap, Severity: admin.Passing, Resolved: "the cluster is founded"}
 
+// foundedBefore is the text of that problem with [Config.Founded]. It takes the data directory.
+const foundedBefore = "the cluster was founded before, but the data directory %s is empty, and no node with data answers. " +
+	"If its volume is not mounted, stop the node, mount the volume, and start the node again. " +
+	"If the data of all nodes is lost for good, follow 'Start again with an empty cluster' in repair.md"
+
 // reportBootstrap reports the nodes that the bootstrap waits for, and those with another bootstrap
 // number.
 func (d *discovery) reportBootstrap() {
@@ -85,6 +90,9 @@ func (d *discovery) reportBootstrap() {
 	}
 	p := notBootstrapped
 	p.Text = "a new cluster begins when all of its nodes run"
+	if f.cfg.Founded {
+		p.Text = fmt.Sprintf(foundedBefore, f.cfg.dataPath())
+	}
 	if slices.ContainsFunc(peers, func(o gossip.Peer) bool { return o.Number != 0 }) {
 		p.Text = fmt.Sprintf("the data directory is empty, and too few nodes have said which founding of the cluster is the right one: "+
 			"the node waits %v for the others", time.Duration(gossip.SilentAfter))

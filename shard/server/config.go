@@ -136,6 +136,9 @@ type Config struct {
 	// BootstrapWait is how long a node listens before it bootstraps a cluster. Nodes that have
 	// joined it earlier, and that Topology lacks, call it meanwhile. They ask every 50 ms.
 	BootstrapWait time.Duration
+	// Founded says that the cluster exists. With an empty data directory the node then waits for a
+	// node that has data, and no new cluster is bootstrapped with it.
+	Founded bool
 }
 
 func (c *Config) setDefaults() error {

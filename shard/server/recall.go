@@ -70,6 +70,7 @@ func (f *entries) begin(cfg gossip.Config, file metadata.File) {
 	}
 	cfg.Claim.Self, cfg.Claim.Reclaim = self, f.cfg.Reclaim
 	cfg.Listed, cfg.Seeds, cfg.BootstrapWait = f.cfg.Topology.Nodes, f.cfg.seeds(), wire.Duration(f.cfg.BootstrapWait)
+	cfg.Founded = f.cfg.Founded && !cfg.Unnumbered // such data has yet to get its number
 	cfg.Resolved, cfg.Draw = f.names.ip, drawNumber
 	if f.cfg.Encryption != wire.EncryptionOff {
 		cfg.Overhead = seal.NodeOverhead
@@ -169,7 +170,7 @@ func (f *entries) warnOfConfig() {
 		f.cfg.Log.Warn("configuration: placement, and the names and order of nodes, say where the replicas are only when a cluster is founded, " +
 			"and are ignored for that: " + move)
 	}
-	if len(cfg.Nodes) == 1 && f.cfg.bootstraps() && len(now.Nodes) > 1 {
+	if len(cfg.Nodes) == 1 && f.cfg.bootstraps() && !f.cfg.Founded && len(now.Nodes) > 1 {
 		f.cfg.Log.Warn("configuration: it names no other node, so with an empty data directory this node would found a new cluster " +
 			"while the others are down: set join to the addresses of some other nodes")
 	}

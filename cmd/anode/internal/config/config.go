@@ -124,6 +124,7 @@ type Settings struct {
 	// Recalled are the settings that were left out, and that the data directory has kept.
 	Recalled []string
 
+	path  string // of the file; may be empty
 	file  File
 	unset []string // see [source.recall]
 }
@@ -158,6 +159,7 @@ func LoadServe(path string, flags map[string]string) (Settings, error) {
 	c, err := f.server(&s.findings)
 	s.join(err)
 	c.LoopbackOnly = f.KeyFile == "" && slices.Contains(unset, "encryption")
+	c.Founded = founded(path)
 	redis := f.redis(&s.findings)
 	f.checkNames(&s.findings)
 	f.checkHosts(&s.findings)
@@ -170,7 +172,7 @@ func LoadServe(path string, flags map[string]string) (Settings, error) {
 		}
 		return Settings{}, err
 	}
-	return Settings{c, redis, s.warnings, recalled, f, unset}, nil
+	return Settings{c, redis, s.warnings, recalled, path, f, unset}, nil
 }
 
 // matchNode removes spaces and quotes around the name of this node, unless they are part of it.

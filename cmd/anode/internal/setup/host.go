@@ -26,7 +26,7 @@ import (
 )
 
 // Dir is where the unit looks for its files.
-const Dir = "/etc/anode"
+const Dir = config.HostDir
 
 // dialPatience is how long another host may take to accept a connection.
 const dialPatience = 3 * time.Second
