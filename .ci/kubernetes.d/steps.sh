@@ -82,6 +82,7 @@ refuses 'image.repository is not set' helm install anode deploy/chart
 helm template anode deploy/chart --set image.repository=anode,existingSecret=mine | kubectl create --dry-run=server -f - >/dev/null
 prints 'kind: PodMonitor.*release, replacement: "anode"' helm template anode deploy/chart --set image.repository=anode,metrics.podMonitor=true
 prints 'shards: "2"' render --set replicas=5
+kubectl create configmap anode-founded --from-literal anode.founded= >/dev/null # as an earlier release leaves it
 install deploy/chart --set shards=4
 settled 4 4 4
 on anode-0 put greeting hello --timeout 60s
@@ -130,8 +131,13 @@ kubectl uncordon kube >/dev/null
 settled 4 4 4
 close_bank
 
-say "replace all pods at once, which changes all addresses"
+say "replace all pods at once, which changes all addresses; without their volumes they found no cluster"
+mapfile -t volumes < <(kubectl get pvc data-anode-{0..2} -o jsonpath='{range .items[*]}/var/lib/{.spec.volumeName}{"\n"}{end}')
 open_bank outage
+for volume in "${volumes[@]}"; do mv "$volume" "$volume.away" && mkdir "$volume"; done
+delete_pods
+for pod in anode-{0..2}; do eventually prints 'the cluster was founded before' kubectl logs "$pod"; done
+for volume in "${volumes[@]}"; do mv "$volume" "$volume.empty" && mv "$volume.away" "$volume"; done
 delete_pods
 settled 4 4 4
 close_bank
@@ -238,7 +244,7 @@ mv /var/lib/backup.away /var/lib/backup
 
 say "delete the cluster with its volumes and keys"
 uninstall
-kubectl delete pvc/data-anode-{0..2} secret/anode-keys >/dev/null
+kubectl delete pvc/data-anode-{0..2} secret/anode-keys configmap/anode-founded >/dev/null
 
 say "install one pod from rendered templates, grow to three, and restore the backup"
 anode config keys >~/keys

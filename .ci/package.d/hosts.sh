@@ -105,6 +105,20 @@ on 1 'systemctl stop anode'
 prints '^hello$' on 4 'anode get greeting'
 on 1 'systemctl start anode'
 
+say "hosts without their volumes found no cluster"
+for host in 1 2 3 4; do
+  eventually on "$host" 'test -e /etc/anode/anode.founded'
+  on "$host" 'systemctl stop anode && mkdir /var/unmounted && mount --bind /var/unmounted /var/lib/anode'
+done
+for host in 1 2 3; do on "$host" 'systemctl start --no-block anode'; done
+for host in 1 2 3; do eventually prints 'the cluster was founded before' on "$host" 'systemctl show -p StatusText anode'; done
+refuses 'lack their volumes' on 1 'anode get greeting --timeout 1s'
+
+say "with the other volumes back, a host copies its data to a new disk"
+for host in 2 3 4; do on "$host" 'systemctl stop anode && umount /var/lib/anode && systemctl start --no-block anode'; done
+for host in 1 2 3 4; do eventually prints '^ActiveState=active' state "$host"; done
+prints '^hello$' on 1 'anode get greeting'
+
 say "neither an upgrade nor a second setup restarts a node"
 before=$(state 1 && state 4)
 prints 'systemctl restart anode' on 1 'dpkg -i ./*.deb'
@@ -125,3 +139,10 @@ refuses 'scp 10.0.0.[23]:/etc/anode/keys' on 1 'anode setup --hosts 10.0.0.1,10.
 on 1 'mv /run/keys /etc/anode/keys'
 follow 1 first 1 1
 prints '^hello$' on 1 "anode get greeting $config"
+
+say "start again with an empty cluster, as in the manual"
+forget=$(sed -n '/^### Start again with an empty cluster$/,/^## /s/^ *\$ //p' docs/repair.md)
+for host in 1 2 3; do on "$host" "systemctl stop anode && find /var/lib/anode -mindepth 1 -delete && $forget"; done
+for host in 1 2 3; do on "$host" 'systemctl start --no-block anode'; done
+for host in 1 2 3; do eventually prints '^ActiveState=active' state "$host"; done
+prints '^0$' on 1 'anode count'

@@ -152,12 +152,15 @@ join: {{ include "anode.servers" . | splitList "," | toJson }}
 
 {{/*
 A volume with the pod's annotation anode/config. In a ConfigMap, a change would also reach the pods
-that an upgrade has not replaced.
+that an upgrade has not replaced. The file anode.founded is there once the cluster exists: see founded.yaml.
 */}}
 {{- define "anode.configVolume" -}}
 name: config
-downwardAPI:
-  items: [{path: anode.yaml, fieldRef: {fieldPath: "metadata.annotations['anode/config']"}}]
+projected:
+  sources:
+    - downwardAPI:
+        items: [{path: anode.yaml, fieldRef: {fieldPath: "metadata.annotations['anode/config']"}}]
+    - configMap: {name: {{ include "anode.name" . }}-founded, optional: true}
 {{- end }}
 
 {{/* stop-wait in seconds. For a spelling that Helm cannot read, such as "5 minutes", its maximum. */}}
