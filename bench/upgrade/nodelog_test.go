@@ -10,7 +10,7 @@ import (
 	"github.com/anodekv/anode/internal/feature"
 )
 
-// Nodes can go back to the last release after a kill, when the newest writes are in their node logs.
+// Nodes can go back to the last release after a kill, with the newest writes in their node logs.
 func TestTheLastReleaseReadsTheNodeLog(t *testing.T) {
 	withBuilds(t, func(t *testing.T, old, now build) {
 		c := newCluster(t, 2)

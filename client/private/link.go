@@ -24,7 +24,7 @@ var (
 	Txn func(tx interface{ Sum(key string) int64 }) Transaction
 )
 
-// ErrNotBootstrapped means that some nodes of the cluster have never run, or that none has its data.
+// ErrNotBootstrapped means that some nodes of the cluster have never run, or that none has data.
 var ErrNotBootstrapped = errors.New("the cluster is new and does not serve yet, or its nodes lack their volumes: start all of its nodes; `anode health` on a node says what is missing")
 
 // Cluster has the further calls of a client.

@@ -21,7 +21,8 @@ func (c *Core) ask() {
 		return
 	}
 	f := c.bootstrap
-	if f.bootstraps = c.claim.Self.Bootstraps && !f.founded; f.number == 0 {
+	f.bootstraps = c.claim.Self.Bootstraps && !f.founded
+	if f.number == 0 {
 		if f.conclude(); f.number != 0 { // there is no other node
 			c.beginMetadata(true)
 		}

@@ -34,7 +34,8 @@ within 60 waits anode1 "all of its nodes run"
 systemctl start anode3
 within 60 waits anode1 ready
 within 60 waits anode2 ready
-[[ $(systemctl is-active anode1 anode2 anode3 | sort -u) == active ]] || fail "not all are active"
+for i in 1 2 3; do within 60 systemctl --quiet is-active "anode$i"; done
+[[ -e /etc/anode/anode.founded ]] || fail "the services have not noted their cluster"
 
 # The service can offload, and the doctor says so of the service.
 offloads() { anode status --admin "127.0.0.1:707$1" | grep 'offloads attached by tcx' >/dev/null; }
