@@ -124,9 +124,9 @@ type Settings struct {
 	// Recalled are the settings that were left out, and that the data directory has kept.
 	Recalled []string
 
-	path  string // of the file; may be empty
 	file  File
 	unset []string // see [source.recall]
+	mark  string   // see [markToCreate]
 }
 
 // LoadNode reads the configuration file of a node. Environment variables override the file:
@@ -172,7 +172,7 @@ func LoadServe(path string, flags map[string]string) (Settings, error) {
 		}
 		return Settings{}, err
 	}
-	return Settings{c, redis, s.warnings, recalled, path, f, unset}, nil
+	return Settings{c, redis, s.warnings, recalled, f, unset, markToCreate(path)}, nil
 }
 
 // matchNode removes spaces and quotes around the name of this node, unless they are part of it.

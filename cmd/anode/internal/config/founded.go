@@ -29,12 +29,21 @@ func founded(config string) bool {
 	return config != "" && !errors.Is(err, fs.ErrNotExist)
 }
 
-// MarkFounded notes that the cluster exists, if the configuration file is in [HostDir]. Files
-// elsewhere are those of trials and tests, whose data directories are emptied to begin again.
-func (s *Settings) MarkFounded() error {
-	dir, err := filepath.Abs(filepath.Dir(s.path))
-	if err != nil || s.path == "" || dir != HostDir || founded(s.path) {
-		return err
+// markToCreate returns the file that a node is to create when it has a cluster, or "". A
+// configuration outside of [HostDir] gets none: trials and tests empty their data directories to
+// begin again.
+func markToCreate(config string) string {
+	path, err := filepath.Abs(config)
+	if err != nil || config == "" || filepath.Dir(path) != HostDir || founded(path) {
+		return ""
 	}
-	return fsync.File{Path: foundedPath(s.path), Shared: true}.Replace(nil)
+	return foundedPath(path)
+}
+
+// MarkFounded notes that the cluster exists, if the configuration file is that of a host.
+func (s *Settings) MarkFounded() error {
+	if s.mark == "" {
+		return nil
+	}
+	return fsync.File{Path: s.mark, Shared: true}.Replace(nil)
 }
