@@ -83,3 +83,23 @@ func TestAPartOfALaterSnapshotIsGivenUpWhenItsSourceRestarts(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+// A source has left the group and is a learner now, with a new disk and an earlier snapshot.
+func TestAPartOfALaterSnapshotIsGivenUpWhenItsSourceIsReplaced(t *testing.T) {
+	timing, limits := DefaultTiming(), DefaultLimits()
+	log := newLog(0, nil, &limits)
+	for _, first := range []Incarnation{1, 2} {
+		var r receiver
+		r.begin(Learn, Guest, 0, 0, 100, &timing)
+		arrives := func(now Time, op Op, incarnation Incarnation) arrival {
+			m := Message{}
+			m.Op, m.Incarnation = op, incarnation
+			return r.addChunk(now, &m, &SnapshotChunk{Purpose: Learn, Data: []byte("part"), Left: 1}, &log, new(chunkBuffer), &timing)
+		}
+		later := Time(2).Add(timing.Election)
+		got := []arrival{arrives(1, 33, first), arrives(2, 32, 1), arrives(later, 32, 1), arrives(later, 32, 1)}
+		if want := []arrival{taken, outOfOrder, outdated, taken}; !slices.Equal(got, want) {
+			t.Errorf("after incarnation %d: got %v, want %v", first, got, want)
+		}
+	}
+}

@@ -228,8 +228,11 @@ func (r *receiver) addChunk(now Time, m *Message, b *SnapshotChunk, log *oplog, 
 		r.dropSnapshot()
 		*s = snapshotCopy{op: m.Op, source: m.Sender, node: m.From, incarnation: m.Incarnation, size: int64(b.Size), began: now}
 		r.from, r.bodies, r.chosen = log.chosen, nil, log.chosen
-	case m.Op < s.op && !s.done && m.Incarnation > s.incarnation:
-		r.dropSnapshot() // the source has restarted with less, and would retransmit this one for ever
+	case m.Op < s.op && !s.done && (m.Incarnation > s.incarnation || now.Sub(r.arrivedAt) > t.Election):
+		// The source has begun again with less, and would retransmit this one for ever. If its node
+		// has deleted the replica and become a learner, incarnations count from the start. Then only
+		// the lack of progress tells this part from a late one.
+		r.dropSnapshot()
 		return outdated
 	case m.Op != s.op || s.done:
 		return outOfOrder
