@@ -52,11 +52,22 @@ func filled(t *testing.T) (s *session, file string) {
 
 type counts struct{ Keys, Written, Same, Left int }
 
+// leaveClosed leaves what a restore leaves that is killed before its first write.
+func leaveClosed(t *testing.T, cluster *anodetest.Cluster) {
+	db, err := client.Open(t.Context(), cluster.Config())
+	succeeds(t, err)
+	defer db.Close()
+	last, _, err := private.Client(db).LastRestore(t.Context())
+	succeeds(t, err, private.Client(db).SetGate(t.Context(), last+1, true))
+}
+
 func TestDumpAndRestore(t *testing.T) {
 	t.Parallel()
 	s, file := filled(t)
 	s.want(1, "", "exists: choose another name", "dump", file)
-	s.want(1, "", "the cluster is not empty", "restore", file)
+	if got := s.do("", "restore", file); got.exit != 1 || !strings.Contains(got.errs, "the cluster is not empty") || strings.Contains(got.errs, "--") {
+		t.Errorf("the refusal must name no flag that writes into this cluster: %+v", got)
+	}
 	all := s.do("", "scan", "-o", "json").out
 
 	// A dump on standard output is the same. The summary is on standard error.
@@ -73,7 +84,8 @@ func TestDumpAndRestore(t *testing.T) {
 		t.Errorf("%+v", whole)
 	}
 
-	other := newSession(t)
+	cluster := anodetest.Start(t)
+	other := sessionWith(t, cluster.Config())
 	var n counts
 	if other.json(&n, "restore", second); n != (counts{1001, 1001, 0, 0}) {
 		t.Errorf("%+v", n)
@@ -90,17 +102,22 @@ func TestDumpAndRestore(t *testing.T) {
 	}
 	// An interrupted restore continues, and overwrites nothing.
 	other.do("", "delete", "key/0007", "key/0008")
+	other.want(1, "", "there is no interrupted restore", "restore", "--resume", file)
+	leaveClosed(t, cluster)
 	if other.json(&n, "restore", "--resume", file); n != (counts{1001, 2, 999, 0}) {
 		t.Errorf("%+v", n)
 	}
 	for _, pipe := range []string{"-", "/dev/stdin"} {
 		other.do("", "delete", "key/0007")
+		leaveClosed(t, cluster)
 		if r := other.do(piped.out, "restore", "--resume", pipe); r.exit != 0 || !strings.Contains(r.out, " 1 of 1001 keys written") {
 			t.Errorf("from %s: %+v", pipe, r)
 		}
 	}
 	other.do("", "put", "key/0007", "mine")
+	leaveClosed(t, cluster)
 	other.want(1, "", `key "key/0007" has another value than in the dump`, "restore", "--resume", file)
+	other.do("", "restore", "--abandon")
 	if got := other.do("", "get", "--raw", "key/0007"); !strings.HasPrefix(got.out, "mine") {
 		t.Errorf("%+v", got)
 	}
@@ -249,13 +266,7 @@ func TestAKilledRestoreLeavesTheShardsClosed(t *testing.T) {
 	_, file := filled(t)
 	cluster := anodetest.Start(t)
 	s := sessionWith(t, cluster.Config())
-	kill := func(number uint64) { // it leaves what a restore leaves that is killed before its first write
-		db, err := client.Open(t.Context(), cluster.Config())
-		succeeds(t, err)
-		defer db.Close()
-		succeeds(t, private.Client(db).SetGate(t.Context(), number, true))
-	}
-	kill(1)
+	leaveClosed(t, cluster)
 	await(t, "the status says what to do", func() bool {
 		got := s.do("", "status")
 		return got.exit == 1 && strings.Contains(got.out, "anode restore --abandon") && strings.Contains(got.errs, "closed by a restore")
@@ -267,7 +278,7 @@ func TestAKilledRestoreLeavesTheShardsClosed(t *testing.T) {
 	s.want(0, "unchanged: no restore has closed a shard\n", "", "restore", "--abandon")
 	s.want(0, "0\n", "", "count")
 
-	kill(2)
+	leaveClosed(t, cluster)
 	var n counts
 	if s.json(&n, "restore", "--resume", file); n.Written != 1001 {
 		t.Errorf("%+v", n)

@@ -46,7 +46,8 @@ func TestExpiry(t *testing.T) {
 	if err := os.WriteFile(file, old.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if s.json(&n, "restore", "--resume", file); n.Written != 0 || n.Expired != 1 {
+	s.do("", "delete", "a", "b", "c", "d")
+	if s.json(&n, "restore", file); n.Written != 0 || n.Expired != 1 {
 		t.Errorf("%+v", n)
 	}
 }

@@ -40,8 +40,9 @@ Keys keep the time at which they expire. If it has passed, they are left out.
 The shards are closed to other clients until the restore has ended, also if it
 is interrupted. With --resume, continue an interrupted restore. Keys that have
 the value of the dump are skipped, and a key with another value ends the
-restore. With --abandon, give it up: the shards open with the keys that it has
-written.
+restore. In a cluster that is open and has keys, --resume writes no key, and
+fails unless all keys of the dump are there. With --abandon, give the restore
+up: the shards open with the keys that it has written.
 
 With --shard, restore one shard that has lost its data, in the cluster that was
 dumped. No shard is closed. Only missing keys of the slots that it owns now are

@@ -146,6 +146,9 @@ func TestAResumedRestoreLeavesCompleteCollectionsAlone(t *testing.T) {
 	l.must(err)
 	defer file.Close()
 	l.become(tidied)
+	g, err := readGates(t.Context(), l.db, time.Minute)
+	l.must(err)
+	l.must(g.close(t.Context())) // as an interrupted restore leaves them
 	counts, err := (&Restore{DB: l.db, File: file, Whole: whole, Timeout: time.Minute, Resume: true, Progress: io.Discard}).Run(t.Context())
 	if got := l.contents(); err != nil || !maps.Equal(got, tidied) || counts.total() != whole.Pairs {
 		t.Errorf("%q, %+v: %v", got, counts, err)

@@ -135,6 +135,40 @@ func TestARestoreLeavesAClusterInUseOpen(t *testing.T) {
 	c.must(err)
 }
 
+// Nothing was interrupted: the keys that differ from the dump are the work of clients.
+func TestResumeNeitherWritesToNorClosesAClusterInUse(t *testing.T) {
+	t.Parallel()
+	c := startResharded(t, 1, 2)
+	ctx, restore := t.Context(), c.emptied()
+	resume := func() (finished bool, err error) {
+		r := restore()
+		r.Resume, r.Finish = true, func() error { finished = true; return nil }
+		_, err = r.Run(ctx)
+		return finished, err
+	}
+	for _, cluster := range []string{"an empty cluster", "a cluster whose restore has ended"} {
+		if finished, err := resume(); !finished || err != nil {
+			t.Fatalf("%s: finished %v, %v", cluster, finished, err)
+		}
+	}
+	erased, changed := movedKey(0), movedKey(movedKeys-1)
+	for _, write := range []func() error{
+		func() error { return c.db.Delete(ctx, erased) },
+		func() error { return c.db.Put(ctx, changed, []byte("new")) },
+	} {
+		c.must(write())
+		if finished, err := resume(); finished || err == nil || !strings.Contains(err.Error(), "there is no interrupted restore") {
+			t.Fatalf("finished %v, %v", finished, err)
+		}
+		if _, err := c.db.Get(ctx, erased); !errors.Is(err, client.ErrNotFound) {
+			t.Fatal("the erased key:", err)
+		}
+	}
+	if last, _, err := private.Client(c.db).LastRestore(ctx); last != 1 || err != nil {
+		t.Errorf("the shards were closed %d times: %v", last, err)
+	}
+}
+
 func TestARestoreWarnsBelowTheLevelOfGates(t *testing.T) {
 	t.Parallel()
 	c := startWith(t, local.Config{Nodes: 1, Shards: 1, FeatureLevel: feature.Gate - 1})

@@ -178,7 +178,7 @@ func TestARestoreFollowsMoves(t *testing.T) {
 	}
 
 	// Two shards come while the file is read.
-	_, err = restore(nil).check(ctx)
+	_, err = readGates(ctx, c.db, time.Minute)
 	c.must(err)
 	w := &restorer{Restore: restore(nil), selected: slots.All(), workers: new(errgroup.Group)}
 	w.workers.SetLimit(1)

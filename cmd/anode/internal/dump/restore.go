@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -46,7 +45,7 @@ type Restore struct {
 	// Shard, if set, limits the restore to the missing keys of the slots that one shard owns when
 	// it begins.
 	Shard *uint32
-	// Resume allows keys that exist with the value of the dump.
+	// Resume continues a restore that has left the shards closed.
 	Resume   bool
 	Progress io.Writer
 	// Flags are further ones for the command that continues the restore, each followed by a space.
@@ -56,7 +55,6 @@ type Restore struct {
 	// Warn, if set, is told that the shards cannot be closed.
 	Warn func(text string)
 
-	wrote  atomic.Bool // a transaction with writes may have been sent
 	mu     sync.Mutex
 	counts Counts
 }
@@ -99,27 +97,41 @@ func (r *Restore) oneShard(ctx context.Context) error {
 }
 
 func (r *Restore) whole(ctx context.Context) error {
-	gates, err := r.check(ctx)
+	gates, err := readGates(ctx, r.DB, r.Timeout)
 	if err != nil {
 		return err
+	}
+	if gates.wasClosed && !r.Resume {
+		return errUnfinished
+	}
+	// An open cluster with keys may be in use. Without gates, only the user can tell.
+	continues := r.Resume && (gates.wasClosed || !gates.exist())
+	if !continues {
+		err = CheckEmpty(ctx, r.DB, r.Timeout)
+	}
+	if r.Resume && errors.Is(err, errNotEmpty) {
+		return r.confirm(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if !gates.exist() && r.Warn != nil {
+		r.Warn(fmt.Sprintf("the cluster is at feature level %d, and closes its shards for a restore only from level %d on: "+
+			"let no clients in until the restore has ended", gates.level, feature.Gate))
 	}
 	if err := gates.close(ctx); err != nil {
 		return r.interrupted(ctx, err, true)
 	}
-	if !r.Resume { // a client may have written since the check
+	if !continues { // a client may have written since the check
 		err = checkNoKeys(ctx, r.DB, r.Timeout)
 	}
 	if err == nil {
 		err = r.write(ctx, slots.All())
 	}
-	// A restore that was aimed at a cluster in use must not leave it closed.
-	_, conflicts := errors.AsType[conflictError](err)
-	switch {
-	case errors.Is(err, errNotEmpty):
+	if errors.Is(err, errNotEmpty) { // a cluster in use must not stay closed
 		return errors.Join(err, gates.open(ctx))
-	case conflicts && !gates.wasClosed && !r.wrote.Load():
-		return errors.Join(r.interrupted(ctx, err, false), gates.open(ctx))
-	case err == nil:
+	}
+	if err == nil {
 		err = gates.open(ctx)
 	}
 	if err != nil {
@@ -128,37 +140,24 @@ func (r *Restore) whole(ctx context.Context) error {
 	return nil
 }
 
-// check refuses a whole restore that would mix two sets of data.
-func (r *Restore) check(ctx context.Context) (*gates, error) {
-	gates, err := readGates(ctx, r.DB, r.Timeout)
-	if err == nil && !r.Resume && gates.wasClosed {
-		err = errUnfinished
+// confirm resumes a restore that has ended, perhaps without its user hearing of that. It closes no
+// shard and writes no key. If the cluster has all keys of the dump, it calls Finish.
+func (r *Restore) confirm(ctx context.Context) error {
+	w := &restorer{Restore: r, selected: slots.All(), readOnly: true}
+	err := w.run(ctx)
+	if _, differs := errors.AsType[conflictError](err); differs {
+		return fmt.Errorf("there is no interrupted restore to resume: the cluster is open to clients, and %w; nothing was written\n%s", err, emptyHint)
 	}
-	if err == nil && !r.Resume {
-		err = CheckEmpty(ctx, r.DB, r.Timeout)
-	}
-	if err == nil && !gates.exist() && r.Warn != nil {
-		r.Warn(fmt.Sprintf("the cluster is at feature level %d, and closes its shards for a restore only from level %d on: "+
-			"let no clients in until the restore has ended", gates.level, feature.Gate))
-	}
-	return gates, err
+	return err
 }
 
 // write writes the keys of some slots, and calls Finish.
 func (r *Restore) write(ctx context.Context, selected slots.Set) error {
 	w := &restorer{Restore: r, selected: selected}
-	err := w.prepare(ctx)
-	if err == nil {
-		err = w.pass(ctx)
+	if err := w.prepare(ctx); err != nil {
+		return err
 	}
-	if err == nil && w.skipped {
-		w.owners = true
-		err = w.pass(ctx)
-	}
-	if err == nil && r.Finish != nil {
-		err = r.Finish()
-	}
-	return err
+	return w.run(ctx)
 }
 
 // awaitOwners waits until all shards have confirmed their slots, if some have ever moved. After an
@@ -212,13 +211,15 @@ func CheckEmpty(ctx context.Context, db *client.Client, timeout time.Duration) e
 
 var errNotEmpty = errors.New("the cluster is not empty")
 
+// emptyHint names no flag, because each that accepts keys could bring deleted ones back.
+const emptyHint = "Hint: restore into a new, empty cluster"
+
 func checkNoKeys(ctx context.Context, db *client.Client, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	pairs, err := db.Scan(ctx, client.ScanOptions{Start: databases, Limit: 1})
 	if err == nil && len(pairs) > 0 {
-		err = fmt.Errorf("%w: it has the key %.64q; nothing was written\n"+
-			"Hint: --resume continues an interrupted restore, and --shard restores a shard that has lost its data", errNotEmpty, pairs[0].Key)
+		err = fmt.Errorf("%w: it has the key %.64q; nothing was written\n%s", errNotEmpty, pairs[0].Key, emptyHint)
 	}
 	if err != nil {
 		return err
@@ -256,10 +257,16 @@ func (r *Restore) interrupted(ctx context.Context, err error, closed bool) error
 	return fmt.Errorf("%s: %v\n%s%s\nHint: to continue, run: %s", progress, err, state, abandon, again)
 }
 
-// conflictError means that a key has another value than in the dump.
-type conflictError struct{ key string }
+// conflictError means that a key of the dump has another value in the cluster, or none.
+type conflictError struct {
+	key     string
+	missing bool
+}
 
 func (e conflictError) Error() string {
+	if e.missing {
+		return fmt.Sprintf("key %.64q of the dump does not exist", e.key)
+	}
 	return fmt.Sprintf("key %.64q has another value than in the dump", e.key)
 }
 
@@ -269,6 +276,8 @@ type restorer struct {
 	batches  []batch
 	selected slots.Set
 	workers  *errgroup.Group
+	// readOnly makes a missing key a conflict.
+	readOnly bool
 	// owners selects the second pass, which writes the owner keys that the first one has skipped.
 	// A Redis server that found one before its root would delete the elements.
 	owners, skipped bool
@@ -279,6 +288,19 @@ type restorer struct {
 type batch struct {
 	pairs []client.Pair
 	bytes int
+}
+
+// run writes the keys, and calls Finish.
+func (w *restorer) run(ctx context.Context) error {
+	err := w.pass(ctx)
+	if err == nil && w.skipped {
+		w.owners = true
+		err = w.pass(ctx)
+	}
+	if err == nil && w.Finish != nil {
+		err = w.Finish()
+	}
+	return err
 }
 
 // pass reads the file once, and waits until its keys are written.
@@ -394,6 +416,8 @@ func (w *restorer) writeOnce(ctx context.Context, pairs []client.Pair) (Counts, 
 			switch {
 			case !p.Expires.IsZero() && !p.Expires.After(now):
 				n.Expired++
+			case existing[i] == nil && w.readOnly:
+				err = conflictError{key: p.Key, missing: true}
 			case existing[i] == nil:
 				n.Written++
 				err = tx.Put(ctx, p.Key, p.Value, client.ExpiresAt(p.Expires))
@@ -402,16 +426,13 @@ func (w *restorer) writeOnce(ctx context.Context, pairs []client.Pair) (Counts, 
 			case w.Shard != nil || w.owners: // a Redis server may have repaired an owner key
 				n.Left++
 			default:
-				err = conflictError{p.Key}
+				err = conflictError{key: p.Key}
 			}
 			if err != nil {
 				return n, err
 			}
 		}
-		if n.Written > 0 {
-			w.wrote.Store(true)
-		}
-		if w.owners {
+		if w.owners && !w.readOnly {
 			err = tx.Put(ctx, restored, []byte(rand.Text()))
 		}
 		return n, err
