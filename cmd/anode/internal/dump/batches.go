@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -30,6 +31,30 @@ const (
 	tries = 5
 )
 
+// pass selects the keys that one reading of the file writes. The order of the passes keeps each
+// Redis collection either absent or whole.
+type pass uint8
+
+const (
+	// elementPass comes first, because a Redis server keeps its replies until a root changes.
+	elementPass pass = iota
+	// mainPass writes the roots, and all keys that belong to no collection.
+	mainPass
+	// ownerPass comes last: a Redis server that finds an owner key without a root deletes the
+	// elements.
+	ownerPass
+)
+
+func passOf(key string) pass {
+	switch {
+	case isOwner(key):
+		return ownerPass
+	case strings.HasPrefix(key, Elements):
+		return elementPass
+	}
+	return mainPass
+}
+
 // restorer collects the keys of a dump in batches, one for each shard, and writes them.
 type restorer struct {
 	*Restore
@@ -38,9 +63,8 @@ type restorer struct {
 	workers  *errgroup.Group
 	// readOnly makes a missing key a conflict.
 	readOnly bool
-	// owners selects the second pass, which writes the owner keys that the first one has skipped.
-	// A Redis server that found one before its root would delete the elements.
-	owners, skipped bool
+	// pass is the one under way.
+	pass pass
 	// collections has those that may exist in the cluster, by their generations.
 	collections map[string]*collection
 }
@@ -52,19 +76,19 @@ type batch struct {
 
 // run writes the keys, and calls Finish.
 func (w *restorer) run(ctx context.Context) error {
-	err := w.pass(ctx)
-	if err == nil && w.skipped {
-		w.owners = true
-		err = w.pass(ctx)
+	for w.pass = elementPass; w.pass <= ownerPass; w.pass++ {
+		if err := w.writePass(ctx); err != nil {
+			return err
+		}
 	}
-	if err == nil && w.Finish != nil {
-		err = w.Finish()
+	if w.Finish == nil {
+		return nil
 	}
-	return err
+	return w.Finish()
 }
 
-// pass reads the file once, and waits until its keys are written.
-func (w *restorer) pass(ctx context.Context) error {
+// writePass reads the file, and waits until the keys of the pass are written.
+func (w *restorer) writePass(ctx context.Context) error {
 	w.workers, ctx = errgroup.WithContext(ctx)
 	w.workers.SetLimit(workers)
 	err := w.read(ctx, w.File.fromStart())
@@ -87,11 +111,17 @@ func (w *restorer) read(ctx context.Context, f io.Reader) error {
 			return err
 		}
 		pair := client.Pair{Key: string(key), Value: value}
+		if w.pass != mainPass && pair.Key >= elementsEnd {
+			break // owner keys and elements are at the start of the file
+		}
+		if passOf(pair.Key) != w.pass {
+			continue
+		}
 		if at := in.Expires(); at != 0 {
 			pair.Expires = time.Unix(0, int64(at))
 		}
 		w.add(ctx, pair)
-		if n%progressKeys == 0 && !w.owners {
+		if n%progressKeys == 0 && w.pass != ownerPass {
 			fmt.Fprintf(w.Progress, "%d of %d keys\n", n, w.Whole.Pairs)
 		}
 	}
@@ -101,17 +131,13 @@ func (w *restorer) read(ctx context.Context, f io.Reader) error {
 	for i := range w.batches {
 		w.send(ctx, &w.batches[i])
 	}
-	if in.Summary().Sum != w.Whole.Sum {
+	if w.pass == mainPass && in.Summary().Sum != w.Whole.Sum {
 		return errors.New("the file has changed while it was read")
 	}
 	return nil
 }
 
 func (w *restorer) add(ctx context.Context, p client.Pair) {
-	if isOwner(p.Key) != w.owners {
-		w.skipped = true
-		return
-	}
 	if !w.admit(&p) {
 		return
 	}
@@ -183,7 +209,7 @@ func (w *restorer) writeOnce(ctx context.Context, pairs []client.Pair) (Counts, 
 				err = tx.Put(ctx, p.Key, p.Value, client.ExpiresAt(p.Expires))
 			case bytes.Equal(existing[i], p.Value):
 				n.Same++
-			case w.Shard != nil || w.owners: // a Redis server may have repaired an owner key
+			case w.Shard != nil || w.pass == ownerPass: // a Redis server may have repaired an owner key
 				n.Left++
 			default:
 				err = conflictError{key: p.Key}
@@ -192,7 +218,7 @@ func (w *restorer) writeOnce(ctx context.Context, pairs []client.Pair) (Counts, 
 				return n, err
 			}
 		}
-		if w.owners && !w.readOnly {
+		if w.pass == ownerPass && !w.readOnly {
 			err = tx.Put(ctx, restored, []byte(rand.Text()))
 		}
 		return n, err

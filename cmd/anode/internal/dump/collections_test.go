@@ -154,3 +154,29 @@ func TestAResumedRestoreLeavesCompleteCollectionsAlone(t *testing.T) {
 		t.Errorf("%q, %+v: %v", got, counts, err)
 	}
 }
+
+// A Redis server that reads a root keeps its reply until the root changes.
+func TestARestoreWritesARootAfterItsElements(t *testing.T) {
+	l := startLostShard(t)
+	ctx := t.Context()
+	l.become(l.whole(l.home))
+	path := filepath.Join(t.TempDir(), "dump")
+	whole, err := (&Dump{DB: l.db, Timeout: time.Minute, Progress: io.Discard}).ToFile(ctx, path)
+	l.must(err)
+	file, err := Open(path)
+	l.must(err)
+	defer file.Close()
+	l.become(nil)
+	_, err = (&Restore{DB: l.db, File: file, Whole: whole, Timeout: time.Minute, Shard: new(l.db.ShardOf(l.home)), Progress: io.Discard}).Run(ctx)
+	l.must(err)
+
+	version := func(key string) client.Version {
+		pair, err := l.db.Lookup(ctx, key)
+		l.must(err)
+		return pair.Version
+	}
+	elements, root, owner := max(version(element("x")), version(element("y"))), version(l.home), version(l.owner)
+	if elements >= root || root >= owner {
+		t.Errorf("the elements were written at %d, the root at %d, and the owner key at %d", elements, root, owner)
+	}
+}

@@ -180,7 +180,7 @@ func TestARestoreFollowsMoves(t *testing.T) {
 	// Two shards come while the file is read.
 	_, err = readGates(ctx, c.db, time.Minute)
 	c.must(err)
-	w := &restorer{Restore: restore(nil), selected: slots.All(), workers: new(errgroup.Group)}
+	w := &restorer{Restore: restore(nil), selected: slots.All(), pass: mainPass, workers: new(errgroup.Group)}
 	w.workers.SetLimit(1)
 	in := io.TeeReader(bytes.NewReader(data), &midway{do: func() error { return c.Rebalance(ctx, 3) }})
 	c.must(errors.Join(w.read(ctx, in), w.workers.Wait()))

@@ -8,6 +8,8 @@ const (
 	// deletes its Elements. All keys from Owners up to Elements are of this sort.
 	Owners   = "\x00c"
 	Elements = "\x00e"
+	// elementsEnd is the first key after all elements.
+	elementsEnd = "\x00f"
 	// databases is where the keys of the Redis databases other than 0 begin. Escaped follows them.
 	databases = "\x00\xe0"
 	// Escaped are the Redis keys that anode would refuse. All ordinary keys follow them.
