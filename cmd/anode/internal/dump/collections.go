@@ -132,12 +132,6 @@ func (w *restorer) reclaim(ctx context.Context, c *collection) error {
 // reclaimKeys is how many keys one transaction deletes.
 const reclaimKeys = 64
 
-func (w *restorer) update(ctx context.Context, fn func(context.Context, *client.Txn) error) error {
-	ctx, cancel := context.WithTimeout(ctx, w.Timeout)
-	defer cancel()
-	return w.DB.Update(ctx, fn)
-}
-
 // each calls fn for the pairs that the cluster has in a range.
 func (w *restorer) each(ctx context.Context, start, end string, fn func(client.Pair)) error {
 	for {

@@ -101,6 +101,29 @@ func TestAnInterruptedRestoreKeepsClientsOut(t *testing.T) {
 	c.dump(false, "a", nil)
 }
 
+// A backup that still grows gives each command without --at another dump.
+func TestARestoreIsResumedOnlyWithItsDump(t *testing.T) {
+	t.Parallel()
+	c := startResharded(t, 1, 2)
+	first, second := c.emptied(), c.emptied()
+	interrupted := first()
+	interrupted.Finish = func() error { return io.ErrClosedPipe }
+	if _, err := interrupted.Run(t.Context()); err == nil {
+		t.Fatal("the restore was not interrupted")
+	}
+	other, same := second(), first()
+	other.Resume, same.Resume = true, true
+	if n, err := other.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "is of other data") {
+		t.Fatalf("%+v, %v", n, err)
+	}
+	c.wantClosed("after the refusal")
+	_, err := same.Run(t.Context())
+	c.must(err)
+	if left, err := same.DB.Count(t.Context(), election); left != 0 || err != nil {
+		t.Errorf("%d keys of the restore are left: %v", left, err)
+	}
+}
+
 func TestARestoreThatIsGivenUpStops(t *testing.T) {
 	t.Parallel()
 	c := startResharded(t, 1, 2)

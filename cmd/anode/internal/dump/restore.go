@@ -104,22 +104,32 @@ func (r *Restore) whole(ctx context.Context) error {
 	if err := gates.close(ctx); err != nil {
 		return r.interrupted(ctx, err, true)
 	}
-	if !continues { // a client may have written since the check
-		err = checkNoKeys(ctx, r.DB, r.Timeout)
-	}
-	if err == nil {
-		err = r.write(ctx, slots.All())
-	}
-	if errors.Is(err, errNotEmpty) { // a cluster in use must not stay closed
+	err = checkNoKeys(ctx, r.DB, r.Timeout) // a client may have written since the check
+	hasKeys := errors.Is(err, errNotEmpty)
+	if hasKeys && !continues { // a cluster in use must not stay closed
 		return errors.Join(err, gates.open(ctx))
+	}
+	if err == nil || hasKeys {
+		err = r.writeAll(ctx, hasKeys)
 	}
 	if err == nil {
 		err = gates.open(ctx)
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, errOtherDump) {
 		return r.interrupted(ctx, err, gates.exist())
 	}
-	return nil
+	return err
+}
+
+// writeAll writes the keys of all slots, under the marker.
+func (r *Restore) writeAll(ctx context.Context, hasKeys bool) error {
+	if err := r.mark(ctx, hasKeys); err != nil {
+		return err
+	}
+	if err := r.write(ctx, slots.All()); err != nil {
+		return err
+	}
+	return r.unmark(ctx)
 }
 
 // confirm resumes a restore that has ended, perhaps without its user hearing of that. It closes no
@@ -140,6 +150,13 @@ func (r *Restore) write(ctx context.Context, selected slots.Set) error {
 		return err
 	}
 	return w.run(ctx)
+}
+
+// update runs a transaction within the time limit.
+func (r *Restore) update(ctx context.Context, fn func(context.Context, *client.Txn) error) error {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	return r.DB.Update(ctx, fn)
 }
 
 // awaitOwners waits until all shards have confirmed their slots, if some have ever moved. After an
