@@ -244,6 +244,19 @@ func TestRestoreOneShard(t *testing.T) {
 	}
 }
 
+// A wrong number must not bring back the deleted keys of a healthy shard.
+func TestRestoreRefusesAShardThatHasLostNothing(t *testing.T) {
+	t.Parallel()
+	s := sessionWith(t, anodetest.Start(t, anodetest.Nodes(1), anodetest.Shards(1)).Config())
+	file := filepath.Join(t.TempDir(), "a.dump")
+	s.want(0, "", "", "txn", "put erased 1; put kept 1")
+	s.json(new(counts), "dump", file)
+	s.want(0, "", "", "delete", "erased")
+	await(t, "the status shows a leader", func() bool { return s.do("", "status").exit == 0 })
+	s.want(1, "", "shard 0 has never lost data", "restore", "--shard", "0", file)
+	s.want(0, "kept\n", "", "scan", "--keys-only")
+}
+
 func TestARedirectedDumpIsPrivate(t *testing.T) {
 	t.Parallel()
 	s := newSession(t)

@@ -49,7 +49,8 @@ dumped. No shard is closed. Only missing keys of the slots that it owns now are
 written. The other shards are newer than the dump: transactions over several
 shards can come back in part, and deleted keys can come back. A Redis collection
 comes back with its elements on other shards, unless it exists under another
-name. To find out, the restore reads all keys.
+name. To find out, the restore reads all keys. A shard that has never lost data
+gets no keys, unless slots have moved in the cluster.
 
 Exit codes:
   0  success
@@ -210,7 +211,11 @@ func (r *restoreRun) write(file *dump.File, whole *dump.Summary) error {
 			to.Flags += typed(r.cmd, reach...) + " "
 		}
 		if r.oneShard() {
-			to.Shard = &r.shard
+			intact, err := r.shardIsIntact(ctx)
+			if err != nil {
+				return err
+			}
+			to.Shard, to.Intact = &r.shard, intact
 		}
 		counts, err := to.Run(ctx)
 		if err != nil {

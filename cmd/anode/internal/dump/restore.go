@@ -27,6 +27,8 @@ type Restore struct {
 	// Shard, if set, limits the restore to the missing keys of the slots that one shard owns when
 	// it begins.
 	Shard *uint32
+	// Intact means that Shard is known never to have lost data.
+	Intact bool
 	// Resume continues a restore that has left the shards closed.
 	Resume   bool
 	Progress io.Writer
@@ -72,6 +74,9 @@ func (r *Restore) oneShard(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if r.Intact && !hasMoved(private.Client(r.DB).Layout()) { // slots may come from a shard that has lost data
+		return r.confirm(ctx, selected, fmt.Sprintf("shard %d has never lost data, so a restore would only bring deleted keys back", *r.Shard))
+	}
 	if err := r.write(ctx, selected); err != nil {
 		return r.interrupted(ctx, err, false)
 	}
@@ -92,7 +97,7 @@ func (r *Restore) whole(ctx context.Context) error {
 		err = CheckEmpty(ctx, r.DB, r.Timeout)
 	}
 	if r.Resume && errors.Is(err, errNotEmpty) {
-		return r.confirm(ctx)
+		return r.confirm(ctx, slots.All(), "there is no interrupted restore to resume, and the cluster is open to clients")
 	}
 	if err != nil {
 		return err
@@ -132,13 +137,14 @@ func (r *Restore) writeAll(ctx context.Context, hasKeys bool) error {
 	return r.unmark(ctx)
 }
 
-// confirm resumes a restore that has ended, perhaps without its user hearing of that. It closes no
-// shard and writes no key. If the cluster has all keys of the dump, it calls Finish.
-func (r *Restore) confirm(ctx context.Context) error {
-	w := &restorer{Restore: r, selected: slots.All(), readOnly: true}
+// confirm takes the place of a restore that could harm a cluster in use. It closes no shard and
+// writes no key. If nothing is left to restore, as when a command is repeated whose last reply was
+// lost, it calls Finish. Otherwise it fails with the refusal.
+func (r *Restore) confirm(ctx context.Context, selected slots.Set, refusal string) error {
+	w := &restorer{Restore: r, selected: selected, readOnly: true}
 	err := w.run(ctx)
 	if _, differs := errors.AsType[conflictError](err); differs {
-		return fmt.Errorf("there is no interrupted restore to resume: the cluster is open to clients, and %w; nothing was written\n%s", err, emptyHint)
+		return fmt.Errorf("%s: %w; nothing was written\n%s", refusal, err, emptyHint)
 	}
 	return err
 }
