@@ -247,7 +247,7 @@ func TestRestoreOneShard(t *testing.T) {
 // A wrong number must not bring back the deleted keys of a healthy shard.
 func TestRestoreRefusesAShardThatHasLostNothing(t *testing.T) {
 	t.Parallel()
-	s := sessionWith(t, anodetest.Start(t, anodetest.Nodes(1), anodetest.Shards(1)).Config())
+	s := smallSession(t)
 	file := filepath.Join(t.TempDir(), "a.dump")
 	s.want(0, "", "", "txn", "put erased 1; put kept 1")
 	s.json(new(counts), "dump", file)

@@ -24,7 +24,10 @@ func typed(cmd *cobra.Command, words ...string) string {
 	}
 	var all []string
 	for _, word := range words {
-		all = append(all, statement.Quote(word))
+		if !statement.IsPlain(word) { // a flag in quotes would be text
+			word = statement.Quote(word)
+		}
+		all = append(all, word)
 	}
 	return strings.Join(all, " ")
 }
@@ -74,20 +77,10 @@ func splitFlags(known *pflag.FlagSet, line []string) (flags, operands []string) 
 		if word == "--" {
 			return flags, append(operands, line[i+1:]...)
 		}
-		var f *pflag.Flag
-		var hasValue bool
-		if name, long := strings.CutPrefix(word, "--"); long {
-			name, _, hasValue = strings.Cut(name, "=")
-			f = known.Lookup(name)
-		} else if len(word) > 1 && word[0] == '-' {
-			if f, hasValue = known.ShorthandLookup(word[1:2]), len(word) > 2; f != nil && hasValue && f.NoOptDefVal != "" {
-				f = nil // such as -hello
-			}
-		}
-		switch {
+		switch f, takesNext := lookUpFlag(known, word); {
 		case f == nil:
 			operands = append(operands, word)
-		case hasValue || f.NoOptDefVal != "" || i+1 == len(line):
+		case !takesNext || i+1 == len(line):
 			flags = append(flags, word)
 		default:
 			i++
@@ -95,4 +88,18 @@ func splitFlags(known *pflag.FlagSet, line []string) (flags, operands []string) 
 		}
 	}
 	return flags, operands
+}
+
+// lookUpFlag returns the flag that a word sets, or nil, and whether the next word is its value.
+func lookUpFlag(known *pflag.FlagSet, word string) (f *pflag.Flag, takesNext bool) {
+	var hasValue bool
+	if name, long := strings.CutPrefix(word, "--"); long {
+		name, _, hasValue = strings.Cut(name, "=")
+		f = known.Lookup(name)
+	} else if len(word) > 1 && word[0] == '-' {
+		if f, hasValue = known.ShorthandLookup(word[1:2]), len(word) > 2; f != nil && hasValue && f.NoOptDefVal != "" {
+			f = nil // such as -hello
+		}
+	}
+	return f, f != nil && !hasValue && f.NoOptDefVal == ""
 }

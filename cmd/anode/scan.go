@@ -31,9 +31,10 @@ func scanCommand() *cobra.Command {
 		Long: `List the keys that begin with PREFIX, or all keys, with their values.
 
 Keys are in the order of their bytes. Each line has a key, a tab and its value.
-Words with spaces or unprintable characters are in double quotes. The list
-shows one point in time. If a key expires, a third column says when; in JSON,
-the field "expires".
+Words with spaces or unprintable characters, and words that look like flags, are
+in double quotes, as 'anode shell' and 'anode txn' read them. The list shows one
+point in time. If a key expires, a third column says when; in JSON, the field
+"expires".
 
 A scan is a transaction: it reads everything before it prints the first line,
 and is retried when other transactions change what it reads. For long lists

@@ -43,9 +43,10 @@ that no part of a pasted transaction takes effect. If another transaction
 changes what this one has read, commit fails, and nothing has changed.
 
 Words with spaces are in single or double quotes, and double quotes have the
-escapes of Go. A semicolon ends a command. A # at the start of a word begins a
-comment. On a terminal, Tab completes commands and keys, and Up shows earlier
-lines.
+escapes of Go. A word in quotes is never a flag, so keys and values can be
+pasted as scan prints them. A semicolon ends a command. A # at the start of a
+word begins a comment. On a terminal, Tab completes commands and keys, and Up
+shows earlier lines.
 
 If the commands come from a file or a pipe, the first one that fails ends the
 shell. With -o json, all commands print JSON.
@@ -222,6 +223,9 @@ func (s *shell) runOne(command statement.Command) error {
 		return s.fail(s.runInTxn(command))
 	}
 	root := s.rootFor(words[0])
+	if cmd, _, err := root.Find(words[:1]); err == nil {
+		words = append(words[:1], shellArgs(cmd.Flags(), command)...)
+	}
 	if s.output != "text" && words[0] != "help" {
 		words = append([]string{words[0], "-o", s.output}, words[1:]...)
 	}

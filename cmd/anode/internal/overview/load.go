@@ -92,8 +92,12 @@ func (l *Load) tables(n int) (lines []string) {
 	sources, keys := []string{"LOAD OF\tREQUESTS/S\tBYTES/S\tHOLDS UP\tWITH"}, []string{"READS AND WRITES/S\tSHARD\tKEY"}
 	for i, all := range [][]Source{l.Users, l.Hosts} {
 		for _, s := range all[:min(len(all), []int{max(n, figures), n}[i])] {
+			with := "-"
+			if len(s.With) > 0 {
+				with = statement.Quote(strings.Join(s.With, ","))
+			}
 			sources = append(sources, fmt.Sprintf("%s %s\t%s\t%s\t%.1f\t%s", []string{"user", "host"}[i], statement.Quote(s.Name),
-				thousands(int64(s.Requests)), Bytes(int64(s.Bytes)), s.HoldsUp, statement.Quote(cmp.Or(strings.Join(s.With, ","), "-"))))
+				thousands(int64(s.Requests)), Bytes(int64(s.Bytes)), s.HoldsUp, with))
 		}
 	}
 	for _, k := range l.Keys[:min(len(l.Keys), n)] {

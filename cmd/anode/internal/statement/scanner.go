@@ -38,6 +38,10 @@ func (c Command) Words() (all []string) {
 	return all
 }
 
+// IsText reports whether a word is a key or a value in any place: it is in quotes, or does not look
+// like a flag.
+func (c Command) IsText(i int) bool { return c[i].quoted || !isSyntax(c[i].text) }
+
 // Statements parses the command as statements of a transaction: one for each key of get and delete,
 // and one for all other commands.
 func (c Command) Statements() ([]Statement, error) {

@@ -56,10 +56,10 @@ func (p Position) String() string { return fmt.Sprintf("line %d, column %d", p.L
 
 // String returns the text of the statement. It parses to the same statement.
 func (s Statement) String() string {
-	words := []string{string(s.Verb), argument(s.Key)}
+	words := []string{string(s.Verb), Quote(s.Key)}
 	switch s.Verb {
 	case Put, Append:
-		words = append(words, argument(s.Value))
+		words = append(words, Quote(s.Value))
 		if s.TTL > 0 {
 			words = append(words, "ttl", s.TTL.String())
 		}
@@ -68,7 +68,7 @@ func (s Statement) String() string {
 	case Check:
 		words = append(words, string(s.Test))
 		if s.Test == Equal || s.Test == Differs {
-			words = append(words, argument(s.Value))
+			words = append(words, Quote(s.Value))
 		}
 	case Scan:
 		if s.Number > 0 {
@@ -78,28 +78,29 @@ func (s Statement) String() string {
 	return strings.Join(words, " ")
 }
 
-// argument returns a key or value as it is written in a statement.
-func argument(word string) string {
-	if isFlag(word) {
-		return strconv.Quote(word)
+// Quote returns a key or a value as it is written in a statement. It is in double quotes unless it
+// is plain, and also if a command would take it for a flag.
+func Quote(word string) string {
+	if IsPlain(word) && !isSyntax(word) {
+		return word
 	}
-	return Quote(word)
+	return strconv.Quote(word)
 }
 
-// Quote returns a word as it is written in a statement. It is in double quotes if it has spaces,
+// IsPlain reports whether a word can be written without quotes. It cannot if it has spaces,
 // unprintable characters or separators, or begins with a quote, or with a parenthesis like
 // "(absent)".
-func Quote(word string) string {
+func IsPlain(word string) bool {
 	first, _ := utf8.DecodeRuneInString(word)
 	plain := word != "" && !strings.ContainsRune("('"+typographic, first) && utf8.ValidString(word)
 	for _, r := range word {
 		plain = plain && unicode.IsPrint(r) && !unicode.IsSpace(r) && !strings.ContainsRune(`";#`, r)
 	}
-	if plain {
-		return word
-	}
-	return strconv.Quote(word)
+	return plain
 }
+
+// isSyntax reports whether a command takes a word for a flag, or for its standard input.
+func isSyntax(word string) bool { return word == "-" || isFlag(word) }
 
 // Error is a syntax error.
 type Error struct {

@@ -1,0 +1,42 @@
+package main_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/anodekv/anode/client/anodetest"
+)
+
+func smallSession(t *testing.T) *session {
+	return sessionWith(t, anodetest.Start(t, anodetest.Nodes(1), anodetest.Shards(1)).Config())
+}
+
+func TestAQuotedWordInTheShellIsText(t *testing.T) {
+	t.Parallel()
+	s := smallSession(t)
+	shell := func(input string, exit int, out, why string) {
+		t.Helper()
+		s.wantFrom(input, exit, out, why, "shell")
+	}
+	shell(`put user/ann 1; delete "--prefix=user/"; delete '--prefix' user/ "--"; count`, 0, "1\n", "no wildcards or folders")
+	shell(`put "--help" "-" --ttl 1h; get "--help"; add n -5`, 0, "-\n-5\n", "")
+	shell(`scan --keys-only --start "--help" --end "n"`, 0, "\"--help\"\n", "")
+	shell(`delete "-a" --prefx user/`, 1, "", "unknown flag: --prefx")
+	shell(`scan "-a" --start`, 1, "", "flag needs an argument")
+	shell(`delete --prefix "--h"; count`, 0, "deleted: 1 keys that begin with \"--h\"\n2\n", "")
+	shell(`delete user/`, 0, "", "with a prefix: anode delete --prefix user/\n")
+}
+
+func TestWhatScanPrintsCanBePastedIntoTheShell(t *testing.T) {
+	t.Parallel()
+	s := smallSession(t)
+	s.want(0, "", "", "txn", "put user/ann 1", `put "--prefix=user/" "--ttl=1s"`, `put "-h" "-"`, `put -5 -5`, `put "--" "--"`, `put "\x01\xff" ""`)
+	all := s.do("", "scan", "--end", "user/").out
+	var deletes, puts string
+	for line := range strings.Lines(all) {
+		key, _, _ := strings.Cut(line, "\t")
+		deletes, puts = deletes+"delete "+key+"\n", puts+"put "+line
+	}
+	s.wantFrom(deletes+"scan", 0, "user/ann\t1\n", "", "shell")
+	s.wantFrom(puts+"scan --end user/", 0, all, "", "shell")
+}
