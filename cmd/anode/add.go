@@ -29,7 +29,7 @@ without conflicts. Write "--" before a negative number.` + recordHelp + fmt.Spri
 			if err != nil {
 				return fmt.Errorf("%q is not an integer of 64 bits: %w", args[1], err)
 			}
-			return withWrite(cmd, func(ctx context.Context, db *client.Client) error {
+			return withWrite(cmd, args[:1], func(ctx context.Context, db *client.Client) error {
 				sum, err := db.Add(ctx, args[0], delta)
 				if err != nil {
 					return err

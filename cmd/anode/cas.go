@@ -44,7 +44,7 @@ if its value is OLD.` + ttlHelp + recordHelp + fmt.Sprintf(writeExitCodes, "  2 
 			if err != nil {
 				return err
 			}
-			return withWrite(cmd, func(ctx context.Context, db *client.Client) error {
+			return withWrite(cmd, args[:1], func(ctx context.Context, db *client.Client) error {
 				err := db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
 					return tx.CompareAndSwap(ctx, args[0], before, after, expiry)
 				})

@@ -92,9 +92,13 @@ func withClient(cmd *cobra.Command, fn func(ctx context.Context, db *client.Clie
 	})
 }
 
-// withWrite is withClient for commands that change keys in one transaction.
-func withWrite(cmd *cobra.Command, fn func(ctx context.Context, db *client.Client) error) error {
+// withWrite is withClient for commands that change keys in one transaction. keys are those that the
+// command line names.
+func withWrite(cmd *cobra.Command, keys []string, fn func(ctx context.Context, db *client.Client) error) error {
 	return withClient(cmd, func(ctx context.Context, db *client.Client) error {
+		if err := hintAtSpelling(ctx, db, keys...); err != nil {
+			return unchanged(err)
+		}
 		return unchanged(fn(ctx, db))
 	})
 }

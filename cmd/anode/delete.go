@@ -41,7 +41,7 @@ run the command again. Keys that other clients write meanwhile can stay.` + reco
 					return deletePrefixes(ctx, cmd, db, timeout, prefixes)
 				})
 			}
-			return withWrite(cmd, func(ctx context.Context, db *client.Client) error {
+			return withWrite(cmd, keys, func(ctx context.Context, db *client.Client) error {
 				hint, err := hintAtPrefix(ctx, cmd, db, keys)
 				if err != nil {
 					return err

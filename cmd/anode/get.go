@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -142,8 +143,9 @@ func notFound(keys []string) error {
 		return nil
 	}
 	quoted := make([]string, len(keys))
+	hint := ""
 	for i, key := range keys {
-		quoted[i] = fmt.Sprintf("%.64q", key)
+		quoted[i], hint = fmt.Sprintf("%.64q", key), cmp.Or(hint, spellingHint(key))
 	}
-	return errNo{fmt.Errorf("not found: %s", strings.Join(quoted, ", "))}
+	return errNo{errors.New(strings.TrimSpace("not found: " + strings.Join(quoted, ", ") + "\n" + hint))}
 }

@@ -40,3 +40,21 @@ func TestWhatScanPrintsCanBePastedIntoTheShell(t *testing.T) {
 	s.wantFrom(deletes+"scan", 0, "user/ann\t1\n", "", "shell")
 	s.wantFrom(puts+"scan --end user/", 0, all, "", "shell")
 }
+
+func TestAKeyAsScanPrintsItGetsAHint(t *testing.T) {
+	t.Parallel()
+	s := smallSession(t)
+	const printed = `"user\x00\xff"`
+	s.want(0, "", "", "txn", "put "+printed+" 1")
+	s.want(0, printed+"\n", "", "scan", "--keys-only")
+	for _, word := range []string{printed, strings.Trim(printed, `"`)} {
+		for _, command := range []string{"get", "get -o json", "count", "scan", "scan --start", "delete", "delete --prefix"} {
+			if got := s.do("", append(strings.Fields(command), word)...); !strings.Contains(got.errs, "prints as "+printed) {
+				t.Errorf("%s %s: %+v", command, word, got)
+			}
+		}
+		s.want(0, "", "in 'anode shell'", "put", word, "2")
+		s.want(0, "", "", "delete", word) // this key exists, so it is the one that is meant
+	}
+	s.wantFrom("delete "+printed+"; count", 0, "0\n", "", "shell")
+}

@@ -74,9 +74,12 @@ func deletePrefixes(ctx context.Context, cmd *cobra.Command, db *client.Client, 
 	return nil
 }
 
-// hintAtPattern explains why no key begins with a prefix, if the prefix looks like a pattern.
+// hintAtPattern explains why no key begins with a prefix, if the prefix looks like a pattern, or
+// was pasted with its quotes or escapes.
 func hintAtPattern(prefix string) {
-	if before, _, found := strings.Cut(prefix, "*"); found {
+	if hint := spellingHint(prefix); hint != "" {
+		fmt.Fprint(os.Stderr, hint)
+	} else if before, _, found := strings.Cut(prefix, "*"); found {
 		fmt.Fprintf(os.Stderr, "Hint: * is no wildcard; the prefix %s selects all keys that begin with it\n", statement.Quote(before))
 	}
 }

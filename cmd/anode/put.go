@@ -67,7 +67,7 @@ func storeValue(cmd *cobra.Command, args []string, store func(*client.Client, co
 	if err != nil {
 		return err
 	}
-	return withWrite(cmd, func(ctx context.Context, db *client.Client) error {
+	return withWrite(cmd, args[:1], func(ctx context.Context, db *client.Client) error {
 		if err := store(db, ctx, args[0], value); err != nil {
 			return err
 		}

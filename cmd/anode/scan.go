@@ -55,6 +55,7 @@ Exit codes:
 			case s.stale < 0:
 				return fmt.Errorf("--stale is %v: it must not be negative", s.stale)
 			}
+			fmt.Fprint(os.Stderr, cmp.Or(spellingHint(s.opts.Start), spellingHint(s.opts.End)))
 			s.output = outputOf(cmd)
 			began := time.Now()
 			return withLongClient(cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {

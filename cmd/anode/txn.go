@@ -64,7 +64,7 @@ statement uses their keys.` + recordHelp + fmt.Sprintf(writeExitCodes, "  2  a c
 			if attempts > 0 {
 				opts = append(opts, client.Attempts(int(attempts)))
 			}
-			return withWrite(cmd, func(ctx context.Context, db *client.Client) error {
+			return withWrite(cmd, nil, func(ctx context.Context, db *client.Client) error {
 				results, err := statements.Execute(ctx, db, opts...)
 				if err != nil {
 					return err

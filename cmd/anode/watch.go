@@ -66,7 +66,7 @@ Exit codes:
 			if cmd.Flags().Changed("after") && w.opts.After.IsZero() {
 				printWarnings([]string{"--after is empty, so the watch begins now"})
 			}
-			if strings.HasSuffix(w.opts.Prefix, "*") {
+			if strings.HasSuffix(w.opts.Prefix, "*") || spellingHint(w.opts.Prefix) != "" {
 				hintAtPattern(w.opts.Prefix)
 			}
 			if w.exact && w.opts.Prefix == "" {
