@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -42,6 +43,23 @@ func reachFlags(cmd *cobra.Command) (words []string) {
 	return words
 }
 
+// changingCommand matches a command in a hint that changes a cluster, up to its first flag or
+// argument.
+var changingCommand = regexp.MustCompile("(['`]|run: )anode (restore --abandon|rebalance|node (drain|undrain|remove)|user (add|rotate|set|revoke|sync))\\b")
+
+// aimHints adds the flags that name the cluster to the commands in the hints of a message. Without
+// them, a pasted command would change the default cluster.
+func aimHints(cmd *cobra.Command, text string) string {
+	reach := reachFlags(cmd)
+	start := strings.Index(text, "\nHint: ")
+	if reach == nil || start < 0 || cmd.Flag("servers") == nil {
+		return text
+	}
+	return text[:start] + changingCommand.ReplaceAllStringFunc(text[start:], func(command string) string {
+		return command + " " + typed(cmd, reach...)
+	})
+}
+
 // replacedFlags has, for the names that people try, the flag that does what they mean.
 var replacedFlags = map[string]string{"group": "shard", "node": "admin"}
 
@@ -66,7 +84,11 @@ func explainFlag(cmd *cobra.Command, err error) error {
 		line = slices.Concat(line[:i], line[i+1:])
 	}
 	flags, operands := splitFlags(cmd.Flags(), line)
-	return fmt.Errorf("%w\nHint: write -- before keys and values that begin with a dash: %s", err,
+	const hint = "Hint: write -- before keys and values that begin with a dash"
+	if cmd.Name() == "delete" && len(operands) > 1 { // a flag such as --dry-run may be meant to spare the other keys
+		return fmt.Errorf("%w\n%s", err, hint)
+	}
+	return fmt.Errorf("%w\n%s: %s", err, hint,
 		typed(cmd, slices.Concat([]string{"anode", cmd.Name()}, flags, []string{"--"}, operands)...))
 }
 

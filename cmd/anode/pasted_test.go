@@ -1,6 +1,7 @@
 package main_test
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -57,4 +58,21 @@ func TestAKeyAsScanPrintsItGetsAHint(t *testing.T) {
 		s.want(0, "", "", "delete", word) // this key exists, so it is the one that is meant
 	}
 	s.wantFrom("delete "+printed+"; count", 0, "0\n", "", "shell")
+}
+
+func TestTheHintAtAnUnknownFlagDeletesNoOtherKey(t *testing.T) {
+	t.Parallel()
+	if _, errs, exit := run(t, "delete", "--dry-run", "orders"); exit != 1 || strings.Contains(errs, "orders") {
+		t.Errorf("exit code %d, %s", exit, errs)
+	}
+}
+
+func TestACommandInAHintReachesTheSameCluster(t *testing.T) {
+	t.Parallel()
+	cluster := anodetest.Start(t, anodetest.Nodes(1), anodetest.Shards(1))
+	s, file, server := sessionWith(t, cluster.Config()), filepath.Join(t.TempDir(), "a.dump"), cluster.Config().Servers[0]
+	s.json(new(counts), "dump", file)
+	leaveClosed(t, cluster)
+	s.want(1, "", "run: anode restore --abandon --servers "+server+"\n", "restore", "--servers", server, file)
+	s.want(1, "", "'anode user revoke --servers "+server+"'", "user", "set", "--servers", server, "shop")
 }

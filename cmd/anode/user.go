@@ -319,7 +319,7 @@ func checkPermissions(r *perm.Permissions) error {
 	case r.Admin && len(prefixes) > 0:
 		return errors.New("--admin includes all keys: leave out --admin, or --read and --write")
 	case !r.Admin && len(prefixes) == 0:
-		return errors.New("the user would have no rights: add --read PREFIX, --write PREFIX or --admin\nHint: 'anode user revoke' takes all rights away")
+		return errors.New("the user would have no rights: add --read PREFIX, --write PREFIX or --admin\nHint: 'anode user revoke' takes all rights away, and cannot be undone")
 	}
 	for _, p := range prefixes {
 		switch {

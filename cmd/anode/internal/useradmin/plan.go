@@ -138,7 +138,8 @@ func (u *User) RevokeOld() ([]perm.Record, error) {
 	case last < 0:
 		return nil, u.unknown()
 	case len(u.all) == 1:
-		return nil, fmt.Errorf("user %q has only one credential\nHint: run 'anode user rotate %[1]s' first, or revoke it without --old", u.Name)
+		return nil, fmt.Errorf("user %q has only one credential\n"+
+			"Hint: run 'anode user rotate %[1]s', give the new file to the user's programs, and then repeat this command", u.Name)
 	case last > 0 && serial(&u.valid[last-1]) == serial(&u.valid[last]):
 		return nil, fmt.Errorf("the credentials %v and %v of user %q were made at the same time\nHint: choose one with --id", u.valid[last-1].ID, u.valid[last].ID, u.Name)
 	}
