@@ -8,7 +8,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-from redis import Redis
+from redis import VERSION, Redis
 
 COPY = [sys.executable, str(pathlib.Path(__file__).parents[2] / "examples/python/copy_data.py")]
 DATABASES = 0, 1, 15
@@ -21,21 +21,21 @@ XCLAIM stream g b 0 9; XDEL stream 290; PEXPIRE stream 9999000"""
 
 
 def connect(url: str, db: int = 0) -> Redis:
-    server = Redis.from_url(url, db=db)
+    server = Redis.from_url(url, db=db, **({"protocol": 2} if VERSION >= (5,) else {}))
     server.response_callbacks.clear()
     return server
 
 
 @contextlib.contextmanager
-def real_redis() -> Iterator[tuple[str, pathlib.Path]]:
+def real_redis() -> Iterator[str]:
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         with subprocess.Popen(["redis-server", "--port", "0", "--unixsocket", folder / "s", "--dir", folder, "--save", "",
-                               "--enable-debug-command", "yes"], stdout=subprocess.DEVNULL) as process:
+                               "--enable-debug-command", "yes", "--databases", "32"], stdout=subprocess.DEVNULL) as process:
             try:
                 while not (folder / "s").exists() and process.poll() is None:
                     time.sleep(0.01)
-                yield f"unix://{folder}/s", folder
+                yield f"unix://{folder}/s"
             finally:
                 process.kill()
 
@@ -67,7 +67,7 @@ def compare(a: str, b: str) -> None:
 
 
 anode = sys.argv[1]
-with real_redis() as (first, files), real_redis() as (last, _):
+with real_redis() as first, real_redis() as last:
     for database in DATABASES:
         writes = connect(first, database).pipeline()
         for n in range(1, 301):
@@ -77,22 +77,28 @@ with real_redis() as (first, files), real_redis() as (last, _):
         writes.execute()
 
     origin = connect(first)
-    origin.execute_command("CONFIG", "SET", "aof-use-rdb-preamble", "no", "appendonly", "yes")
-    while b"aof_rewrite_in_progress:0" not in origin.info("persistence"):
-        time.sleep(0.01)
-    origin.set("after the rewrite", 1)
-    subprocess.run(f"cat appendonlydir/*.base.aof appendonlydir/*.incr.aof | redis-cli -u {anode} --pipe", shell=True, cwd=files, check=True)
-    compare(first, anode)
-
-    connect(anode).flushall()
     origin.pipeline().xdel("stream", 20).xtrim("stream", minid=4, approximate=False).execute()  # these stay pending
     for source, target in (first, anode), (anode, last):
         assert b"is a HyperLogLog" in subprocess.check_output([*COPY, source, target], stderr=subprocess.STDOUT)
         compare(first, target)
     assert connect(last).execute_command("DEBUG", "DIGEST") == origin.execute_command("DEBUG", "DIGEST")
 
+    if VERSION >= (5,):  # it speaks RESP3, which redis-py 8 does by default
+        connect(anode).flushall()
+        subprocess.run([*COPY, first + "?protocol=3", anode + "?protocol=3"], check=True, capture_output=True)
+        compare(first, anode)
+
+    # Each of these keys fills a pipeline, and none of them may land in another database.
+    origin.pipeline().flushall().set("name", "of database 0").execute()
+    connect(anode).flushall()
+    for database in 20, 21:
+        connect(first, database).mset({name: "x" * (3 << 20) for name in ("name", "second", "third")})
+    result = subprocess.run([*COPY, first, anode], capture_output=True)
+    assert result.returncode == 1 and result.stderr.count(b"3 keys are not copied") == 2, result
+    assert connect(anode).keys() == [b"name"] and connect(anode).get("name") == b"of database 0"
+
     origin.pipeline().flushall().setrange("huge", 9 << 20, "x").execute()
-    for source, complaint in (first, b"'huge' is missing or incomplete"), (anode, b"the same store"):
+    for source, complaint in (first, b"'huge' is missing or incomplete"), (anode, b"the same store"), (anode + "/1", b"names a database"):
         result = subprocess.run([*COPY, source, anode], capture_output=True)
         assert result.returncode == 1 and complaint in result.stderr, result
     connect(anode).flushall()

@@ -10,34 +10,77 @@ import sys
 import uuid
 from collections.abc import Iterator
 
-from redis import Redis, RedisError, ResponseError
+from redis import VERSION, ConnectionPool, Redis, RedisError, ResponseError
+from redis.connection import parse_url
 
-PAGE = 200  # elements of one read
+PAGE = 200  # keys or elements of one read
 BATCH_BYTES = 2 << 20  # of one pipeline
+SCANS = {b"set": "SSCAN", b"hash": "HSCAN", b"zset": "ZSCAN"}
 Commands = Iterator[tuple]
 
 
 def connect(url: str, db: int) -> Redis:
-    server = Redis.from_url(url)
-    server.connection_pool.connection_kwargs["db"] = db
+    options = parse_url(url)
+    if options.get("db"):
+        raise ValueError("a URL names a database, but the script copies all databases")
+    if VERSION >= (5,):
+        options["protocol"] = 2  # replies have other shapes in RESP3
+    server = Redis(connection_pool=ConnectionPool(**options | {"db": db}))
     server.response_callbacks.clear()  # replies stay as they are sent
     return server
+
+
+def has_database(url: str, db: int) -> bool:
+    try:
+        connect(url, db).execute_command("PING")
+    except ResponseError as error:
+        if "out of range" not in str(error) and "cluster mode" not in str(error):
+            raise
+        return False
+    return True
+
+
+class Reader:
+    """Sends the first read of many keys in one pipeline. Most keys need no other."""
+
+    def __init__(self, source: Redis) -> None:
+        self.source, self.replies = source, {}
+
+    def prefetch(self, commands: list[tuple]) -> None:
+        pipeline = self.source.pipeline(transaction=False)
+        for command in commands:
+            pipeline.execute_command(*command)
+        replies = zip(commands, pipeline.execute(raise_on_error=False))
+        self.replies = {command: reply for command, reply in replies if not isinstance(reply, Exception)}
+
+    def ask(self, *command: object) -> object:
+        return self.replies.pop(command) if command in self.replies else self.source.execute_command(*command)
+
+
+def first_read(key: bytes, kind: bytes) -> tuple:
+    if kind == b"string":
+        return "GET", key
+    if kind == b"list":
+        return "LRANGE", key, 0, PAGE - 1
+    if kind in SCANS:
+        return SCANS[kind], key, 0, "COUNT", PAGE
+    return ()
 
 
 def fields(reply: list) -> dict:
     return {name.decode(): value for name, value in zip(reply[::2], reply[1::2])}
 
 
-def scan(server: Redis, *command: object) -> Iterator[list]:
+def scan(source: Reader, *command: object) -> Iterator[list]:
     cursor = 0
     while cursor != b"0":
-        cursor, page = server.execute_command(*command, cursor, "COUNT", PAGE)
+        cursor, page = source.ask(*command, cursor, "COUNT", PAGE)
         yield page
 
 
-def by_id(server: Redis, command: tuple, *count: str) -> Iterator[list]:
+def by_id(source: Reader, command: tuple, *count: str) -> Iterator[list]:
     start = b"-"
-    while page := server.execute_command(*command, start, "+", *count, PAGE):
+    while page := source.ask(*command, start, "+", *count, PAGE):
         yield from page
         if len(page) < PAGE:
             return
@@ -48,9 +91,9 @@ def order(entry_id: bytes) -> list[int]:
     return [int(part) for part in entry_id.split(b"-")]
 
 
-def stream(source: Redis, key: bytes) -> Commands:
+def stream(source: Reader, key: bytes) -> Commands:
     """Only an entry that exists can be claimed. So pending ones that are gone return for a moment."""
-    ask = source.execute_command
+    ask = source.ask
     info = fields(ask("XINFO", "STREAM", key))
     groups = [fields(group) for group in ask("XINFO", "GROUPS", key)]
     pending = [(g["name"], *p) for g in groups for p in by_id(source, ("XPENDING", key, g["name"]))]
@@ -79,16 +122,19 @@ def stream(source: Redis, key: bytes) -> Commands:
            "MAXDELETEDID", info["max-deleted-entry-id"])
 
 
-def contents(source: Redis, key: bytes, kind: bytes) -> Commands:
+def contents(source: Reader, key: bytes, kind: bytes) -> Commands:
     """Yields the commands that create a key."""
     if kind == b"string":
-        if (value := source.execute_command("GET", key)) is not None:
+        if (value := source.ask("GET", key)) is not None:
             if value.startswith(b"HYLL"):
                 print(f"{key!r} is a HyperLogLog: anode keeps its bytes, but has no PF commands", file=sys.stderr)
             yield "SET", key, value
     elif kind == b"list":
-        for first in range(0, source.execute_command("LLEN", key), PAGE):
-            yield from (("RPUSH", key, item) for item in source.execute_command("LRANGE", key, first, first + PAGE - 1))
+        for first in itertools.count(0, PAGE):
+            page = source.ask("LRANGE", key, first, first + PAGE - 1)
+            yield from (("RPUSH", key, item) for item in page)
+            if len(page) < PAGE:
+                break
     elif kind == b"set":
         yield from (("SADD", key, member) for page in scan(source, "SSCAN", key) for member in page)
     elif kind == b"hash":
@@ -123,17 +169,16 @@ class Writer:
 
 
 def copy(source: Redis, target: Redis, db: int) -> bool:
-    writer, count = Writer(target), 0
-    for keys in scan(source, "SCAN"):
-        questions = source.pipeline(transaction=False)
-        for key in keys:
-            questions.execute_command("TYPE", key).execute_command("PEXPIRETIME", key)
-        answers = questions.execute()
-        for key, kind, expiry in zip(keys, answers[::2], answers[1::2]):
+    reader, writer, count = Reader(source), Writer(target), 0
+    for keys in scan(reader, "SCAN"):
+        reader.prefetch([(question, key) for key in keys for question in ("TYPE", "PEXPIRETIME")])
+        found = [(key, reader.ask("TYPE", key), reader.ask("PEXPIRETIME", key)) for key in keys]
+        reader.prefetch([read for key, kind, _ in found if (read := first_read(key, kind))])
+        for key, kind, expiry in found:
             count += 1
             writer.send(key, "DEL", key)
             try:
-                for command in contents(source, key, kind):
+                for command in contents(reader, key, kind):
                     writer.send(key, *command)
             except ResponseError as error:
                 writer.failed[key] = error
@@ -155,15 +200,13 @@ def main(source: str, target: str) -> bool:
     if same:
         sys.exit("the source and the target are the same store")
     whole = True
-    for db in itertools.count():
-        try:
-            here.execute_command("SELECT", db)
-        except ResponseError as error:
-            if "out of range" not in str(error) and "cluster mode" not in str(error):
-                raise
-            break
-        if here.execute_command("DBSIZE"):
+    for db in itertools.takewhile(lambda db: has_database(source, db), itertools.count()):
+        keys = connect(source, db).execute_command("DBSIZE")
+        if keys and has_database(target, db):
             whole &= copy(connect(source, db), connect(target, db), db)
+        elif keys:
+            print(f"database {db}: {keys} keys are not copied, because the target has no such database", file=sys.stderr)
+            whole = False
     return whole
 
 
