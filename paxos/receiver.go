@@ -230,8 +230,8 @@ func (r *receiver) addChunk(now Time, m *Message, b *SnapshotChunk, log *oplog, 
 		r.from, r.bodies, r.chosen = log.chosen, nil, log.chosen
 	case m.Op < s.op && !s.done && (m.Incarnation > s.incarnation || now.Sub(r.arrivedAt) > t.Election):
 		// The source has begun again with less, and would retransmit this one for ever. If its node
-		// has deleted the replica and become a learner, incarnations count from the start. Then only
-		// the lack of progress tells this part from a late one.
+		// has deleted the replica and become a learner, incarnations count from the start. Then
+		// only the lack of progress tells this part from a late one.
 		r.dropSnapshot()
 		return outdated
 	case m.Op != s.op || s.done:
