@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
 	"github.com/anodekv/anode/internal/printable"
 )
@@ -47,12 +48,13 @@ func reachFlags(cmd *cobra.Command) (words []string) {
 // argument.
 var changingCommand = regexp.MustCompile("(['`]|run: )anode (restore --abandon|rebalance|node (drain|undrain|remove)|user (add|rotate|set|revoke|sync))\\b")
 
-// aimHints adds the flags that name the cluster to the commands in the hints of a message. Without
-// them, a pasted command would change the default cluster.
-func aimHints(cmd *cobra.Command, text string) string {
-	reach := reachFlags(cmd)
+// aimedMessage returns the message of an error. The commands in its hints get the flags that name
+// the cluster, or a pasted one would change the default cluster. The hint of a denial stays as it
+// is, because it is for an admin, who has other flags.
+func aimedMessage(cmd *cobra.Command, err error) string {
+	text, reach := message(err), reachFlags(cmd)
 	start := strings.Index(text, "\nHint: ")
-	if reach == nil || start < 0 || cmd.Flag("servers") == nil {
+	if reach == nil || start < 0 || cmd.Flag("servers") == nil || errors.Is(err, client.ErrDenied) {
 		return text
 	}
 	return text[:start] + changingCommand.ReplaceAllStringFunc(text[start:], func(command string) string {

@@ -45,7 +45,7 @@ func execute(root *cobra.Command, help func(*cobra.Command) string) error {
 	if err == nil {
 		return nil
 	}
-	fmt.Fprintln(cmd.ErrOrStderr(), aimHints(cmd, message(suggest(cmd, err))))
+	fmt.Fprintln(cmd.ErrOrStderr(), aimedMessage(cmd, suggest(cmd, err)))
 	if !accepted || cmd.ValidateRequiredFlags() != nil || cmd.ValidateFlagGroups() != nil { // the command line is wrong
 		if cmd.Runnable() {
 			fmt.Fprintln(os.Stderr, "Usage:", cmd.UseLine())
