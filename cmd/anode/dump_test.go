@@ -252,7 +252,6 @@ func TestRestoreRefusesAShardThatHasLostNothing(t *testing.T) {
 	s.want(0, "", "", "txn", "put erased 1; put kept 1")
 	s.json(new(counts), "dump", file)
 	s.want(0, "", "", "delete", "erased")
-	await(t, "the status shows a leader", func() bool { return s.do("", "status").exit == 0 })
 	s.want(1, "", "shard 0 has never lost data", "restore", "--shard", "0", file)
 	s.want(0, "kept\n", "", "scan", "--keys-only")
 }

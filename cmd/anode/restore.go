@@ -211,7 +211,7 @@ func (r *restoreRun) write(file *dump.File, whole *dump.Summary) error {
 			to.Flags += typed(r.cmd, reach...) + " "
 		}
 		if r.oneShard() {
-			intact, err := r.shardIsIntact(ctx)
+			intact, err := r.shardIsIntact(ctx, timeout)
 			if err != nil {
 				return err
 			}
