@@ -58,8 +58,8 @@ func makeDisks(name string, nodes int, size int64) (dir string, err error) {
 // filler is the file that fills a disk.
 const filler = "ballast"
 
-// fillDisk reserves all of a disk's space.
-func fillDisk(disk string) error {
+// fillDisk reserves all of a disk's space, except for some bytes.
+func fillDisk(disk string, left int64) error {
 	f, err := os.Create(filepath.Join(disk, filler))
 	if err != nil {
 		return err
@@ -75,7 +75,7 @@ func fillDisk(disk string) error {
 			return os.NewSyscallError("fallocate", err)
 		}
 	}
-	return nil
+	return errors.Join(f.Truncate(max(0, end-left)), f.Sync())
 }
 
 // emptyDisk frees the space again. A power loss must not undo that, or the node could not start.

@@ -339,34 +339,3 @@ func mostDrift(lease time.Duration) int {
 	}
 	return 20_000
 }
-
-// fill fills the disk of one node or of all, and cuts off a leader, so that the others must save a
-// new view. The nodes must not end.
-func (n *nemesis) fill(ctx context.Context, s Fault, node int) (done bool, err error) {
-	for i := range n.lab.Nodes() {
-		// A node cannot start with a full disk, so no other fault may restart it meanwhile.
-		if i != node && s.Part%2 != 0 || !n.claim(i, Full) {
-			continue
-		}
-		defer n.release(i)
-		defer func() {
-			if err = errors.Join(err, emptyDisk(n.lab.DataDir(i))); !n.lab.Runs(i) {
-				n.fail("n%d has ended because its disk was full: %s", i, tailOf(n.lab.LogFile(i)))
-			}
-		}()
-		if err := fillDisk(n.lab.DataDir(i)); err != nil {
-			return false, err
-		}
-		done = true
-	}
-	if !done {
-		return false, nil
-	}
-	leader := n.leader(ctx, s.Victim)
-	if leader < 0 {
-		leader = node
-	}
-	err = n.disconnect(ctx, leader, Fault{Kind: CutOff, For: 500 * time.Millisecond})
-	wait.Sleep(ctx, s.For)
-	return true, err
-}

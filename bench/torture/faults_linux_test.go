@@ -2,6 +2,7 @@ package torture
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -18,6 +19,7 @@ import (
 	"github.com/anodekv/anode/bench/netns"
 	"github.com/anodekv/anode/bpf"
 	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/server"
@@ -57,9 +59,15 @@ var effects = map[Kind][]string{
 	Clock:       {"n1 has another time", "n1 says that its clock was set"},
 	Drift:       {"n1's clocks gain"},
 	Full:        {"n1's disk is full", "six ways are cut"},
+	Short:       {"n1 is another process", "n1's disk is short"},
+	DeadDisk:    {"n1 is another process", "n1's disk fails"},
+	Damage:      {"n0 is another process", "n1 has mended a damage", "n1 is another process", "n2 is another process"},
 	Offload:     {"n1's offload is switched"},
 	Clients:     {"clients are killed"},
 }
+
+// glimpses are effects that last for a moment, so that they may be seen or not.
+var glimpses = map[Kind]string{PowerCut: "n1's disk fails", Short: "n1's disk is full", Full: "n1's disk is short"}
 
 // Each fault has its own effects and no others, and afterwards the cluster recovers. Without a
 // fault there are no effects.
@@ -120,10 +128,18 @@ func (s *observer) effectsOf(t *testing.T, k Kind, factor time.Duration) (seen, 
 		f.Part = 2
 	case Full:
 		f.For = 1500 * time.Millisecond
+	case Short:
+		f.Degree, f.Part = 0.3, 1
+	case Damage:
+		f.Part = 1
+		s.writeTwice(t)
 	}
 	f.For *= factor
 	seen = s.watched(t, func(ctx context.Context) error {
 		done, err := s.carryOut(ctx, f)
+		if k == Damage {
+			s.awaitRecovery(t, k)
+		}
 		if !done && err == nil {
 			err = fmt.Errorf("it is skipped")
 		}
@@ -137,7 +153,21 @@ func (s *observer) effectsOf(t *testing.T, k Kind, factor time.Duration) (seen, 
 		}
 		slices.Sort(seen)
 	}
-	return seen, want
+	return slices.DeleteFunc(seen, func(what string) bool { return what == glimpses[k] }), want
+}
+
+// writeTwice writes until the victim has records in a journal and in its node log.
+func (s *observer) writeTwice(t *testing.T) {
+	t.Helper()
+	for deadline := time.Now().Add(recoverTime); time.Now().Before(deadline); wait.Sleep(t.Context(), 50*time.Millisecond) {
+		if out, err := s.lab.Command(t.Context(), s.lab.Program(), "put", "k", time.Now().String()).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		if twice, _, _ := journal.Copies(s.lab.DataDir(victim)); len(twice) > 0 { // files may change meanwhile
+			return
+		}
+	}
+	t.Fatal("no record is in two files")
 }
 
 // awaitRecovery waits until all nodes count as recovered. Until then the next fault would leave out
@@ -220,6 +250,7 @@ func (s *observer) watched(t *testing.T, do func(context.Context) error) []strin
 	s.seen["packets are repeated"] = after.Duplicated > before.Duplicated && after.Replayed > before.Replayed
 	s.seen["packets are late"] = after.Delayed > before.Delayed
 	s.seen["n1 says that its clock was set"] = strings.Contains(s.log(t)[log:], "the wall clock of this host was set")
+	s.seen["n1 has mended a damage"] = strings.Contains(s.log(t)[log:], "the node log had")
 	s.seen["clients are killed"] = s.killed
 	s.seen["n1 stands still now and then"] = s.halts > 3
 	s.seen["what is cut changes again and again"] = s.turns > 3
@@ -291,7 +322,10 @@ func (s *observer) lookAtProcess() {
 	var disk unix.Statfs_t
 	if unix.Statfs(s.lab.DataDir(victim), &disk) == nil {
 		s.see("n1's disk is full", disk.Bavail == 0)
+		s.see("n1's disk is short", disk.Bavail > 0 && disk.Bavail < disk.Blocks/16)
 	}
+	_, err := os.ReadFile(filepath.Join(s.lab.DataDir(victim), marker))
+	s.see("n1's disk fails", errors.Is(err, unix.EIO))
 }
 
 // lookAtNetwork reads the rules of the bridge and of the victim's firewall. That they bite is

@@ -97,8 +97,8 @@ func (n *nemesis) claim(node int, k Kind) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	losesState := n.plan.losesState(k)
-	if k == Full && n.recovering[node] {
-		return false // it may still be starting, and cannot do that with a full disk
+	if (k == Full || k == Short || k == DeadDisk) && n.recovering[node] {
+		return false // it may still be starting, and cannot do that without its disk
 	}
 	if n.claimed[node] || losesState && len(n.lost) >= n.most() && !n.lost[node] {
 		return false
@@ -186,7 +186,7 @@ func (n *nemesis) carryOut(ctx context.Context, s Fault) (bool, error) {
 	}
 	node := n.victim(ctx, s.Victim)
 	switch s.Kind {
-	case Kill, Stop, Wipe, Pause, FillLog, Slow, Starve:
+	case Kill, Stop, Wipe, Pause, FillLog, Slow, Starve, DeadDisk:
 		if !n.claim(node, s.Kind) {
 			return false, nil
 		}
@@ -206,8 +206,12 @@ func (n *nemesis) carryOut(ctx context.Context, s Fault) (bool, error) {
 		return true, n.pause(ctx, node, s.For)
 	case FillLog:
 		return true, n.pause(ctx, node, fillLogTime+2*s.For)
-	case Full:
+	case Full, Short:
 		return n.fill(ctx, s, node)
+	case DeadDisk:
+		return true, n.killDisk(ctx, s, node)
+	case Damage:
+		return n.damage(ctx, s)
 	case Loss, Corrupt, Repeat, Late:
 		return true, n.disturbPackets(ctx, node, s)
 	case Clock, Drift:

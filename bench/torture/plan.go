@@ -63,6 +63,12 @@ const (
 	Drift Kind = "drift"
 	// Full fills the disk of one node or of all, while a shard elects a leader. No node may end.
 	Full Kind = "full disk"
+	// Short leaves a few megabytes on the disk of one node or of all, and restarts one of them.
+	Short Kind = "short disk"
+	// DeadDisk lets all access to a disk fail while its node runs, and then restarts the node.
+	DeadDisk Kind = "dead disk"
+	// Damage is KillAll with a flipped bit at each node, in records that it has twice.
+	Damage Kind = "damage"
 	// Offload switches offloads of a node off and on.
 	Offload Kind = "offload"
 	// Clients kills a client process and starts another.
@@ -72,12 +78,12 @@ const (
 // Kinds lists all kinds of faults.
 func Kinds() []Kind {
 	return []Kind{Kill, KillAll, PowerCut, Stop, Wipe, Roll, KillLeaders, Pause, FillLog, Slow, Starve, CutOff, CutOut, CutIn, Split, Flap, NoUDP, NoTCP,
-		Loss, Corrupt, Repeat, Late, Clock, Drift, Full, Offload, Clients}
+		Loss, Corrupt, Repeat, Late, Clock, Drift, Full, Short, DeadDisk, Damage, Offload, Clients}
 }
 
 // losesState reports whether a fault makes a node lose its state.
 func (p *Plan) losesState(k Kind) bool {
-	return k == Wipe || p.Durability == server.Memory && slices.Contains([]Kind{Kill, Stop, Roll, KillLeaders}, k)
+	return k == Wipe || p.Durability == server.Memory && slices.Contains([]Kind{Kill, Stop, Roll, KillLeaders, DeadDisk}, k)
 }
 
 // Role selects a node.
@@ -302,7 +308,7 @@ func (p *Plan) drawKinds(r *rand.Rand) []Kind {
 	if len(all) == 0 {
 		all = slices.DeleteFunc(Kinds(), func(k Kind) bool {
 			return k == Offload && p.Way != KernelToggled || k == KillAll && p.Durability == server.Memory ||
-				k == PowerCut && p.Durability != server.Sync
+				(k == PowerCut || k == Damage) && p.Durability != server.Sync
 		})
 	}
 	r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })

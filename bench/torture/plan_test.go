@@ -54,7 +54,7 @@ func TestPlansDrawEverything(t *testing.T) {
 				if s.Kind == Offload && p.Way != KernelToggled {
 					t.Fatalf("seed %d switches offloads in a run that leaves them alone", seed)
 				}
-				if s.Kind == KillAll && p.Durability == server.Memory || s.Kind == PowerCut && p.Durability != server.Sync {
+				if s.Kind == KillAll && p.Durability == server.Memory || (s.Kind == PowerCut || s.Kind == Damage) && p.Durability != server.Sync {
 					t.Fatalf("seed %d loses all data", seed)
 				}
 			}

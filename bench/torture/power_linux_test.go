@@ -32,7 +32,7 @@ func newDisk(t *testing.T) string {
 // A power loss does not bring back the file that has filled a disk.
 func TestEmptiedDiskStaysEmpty(t *testing.T) {
 	disk := newDisk(t)
-	if err := errors.Join(fillDisk(disk), fsync.Dir(disk), emptyDisk(disk), cutPower(disk), restorePower(disk)); err != nil {
+	if err := errors.Join(fillDisk(disk, 0), fsync.Dir(disk), emptyDisk(disk), cutPower(disk), restorePower(disk)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(filepath.Join(disk, filler)); !errors.Is(err, os.ErrNotExist) {
