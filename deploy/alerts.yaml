@@ -106,7 +106,34 @@ groups:
           summary: "{{ $labels.instance }} refuses requests: {{ $labels.reason }}"
           description: "A limit is reached. Clients get the error \"overloaded\", or wait."
 
+      - alert: AnodeDiskShort
+        # Checkpoints free some space, so the problem can come and go.
+        expr: max by (job, namespace, release, instance) (max_over_time(anode_problems{cause="disk_space"}[2m])) > 0
+        for: 3m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is short of space"
+          description: "Free space there, or delete keys. A shard refuses writes when most of its members have none."
+
+      - alert: AnodeDiskSlow
+        expr: |
+          histogram_quantile(0.99, sum by (job, namespace, release, instance, le) (rate(anode_journal_sync_duration_seconds_bucket[5m]))) > 0.256
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is slow: one synced write in 100 takes more than a quarter of a second"
+          description: "Look for other programs that use the disk, and for errors in the log of the kernel."
+
+      - alert: AnodeDiskErrors
+        # Writes that keep failing, or hang, are the failure "disk" of AnodeFailure.
+        expr: sum by (job, namespace, release, instance) (increase(anode_journal_failures_total[15m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "Writes to the disk of {{ $labels.instance }} have failed"
+          description: "The node repeats them. `anode health` there shows the error while it lasts. Repair or replace the disk."
+
       - alert: AnodeDiskBehind
+        # Only with durability: async.
         expr: rate(anode_journal_lags_total[1h]) > 0.01
         for: 5m
         labels: {severity: ticket}

@@ -318,3 +318,41 @@ tests:
       - {series: 'anode_shard_removed{job="anode", instance="n1", shard="1"}', values: '_x3 1x7'}
     alert_rule_test:
       - {eval_time: 8m, alertname: AnodeNoLeader}
+
+  # n1 is short of space now and then. One write in ten of n2 takes a second. One write of n3 fails.
+  - name: disks that are short, slow or fail
+    interval: 1m
+    input_series:
+      - {series: 'anode_problems{job="anode", instance="n1", cause="disk_space", severity="warning"}', values: '1 stale 1 stale 1 stale'}
+      - {series: 'anode_journal_sync_duration_seconds_bucket{job="anode", instance="n1", shard="0", le="0.256"}', values: '0+1000x30'}
+      - {series: 'anode_journal_sync_duration_seconds_bucket{job="anode", instance="n1", shard="0", le="1.024"}', values: '0+1001x30'}
+      - {series: 'anode_journal_sync_duration_seconds_bucket{job="anode", instance="n1", shard="0", le="+Inf"}', values: '0+1001x30'}
+      - {series: 'anode_journal_sync_duration_seconds_bucket{job="anode", instance="n2", shard="0", le="0.256"}', values: '0+90x30'}
+      - {series: 'anode_journal_sync_duration_seconds_bucket{job="anode", instance="n2", shard="0", le="1.024"}', values: '0+100x30'}
+      - {series: 'anode_journal_sync_duration_seconds_bucket{job="anode", instance="n2", shard="0", le="+Inf"}', values: '0+100x30'}
+      - {series: 'anode_journal_failures_total{job="anode", instance="n2", shard="0"}', values: '0x30'}
+      - {series: 'anode_journal_failures_total{job="anode", instance="n3", shard="0"}', values: '0 0 1x28'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: AnodeDiskShort
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: anode, instance: n1}
+            exp_annotations:
+              summary: "The disk of n1 is short of space"
+              description: "Free space there, or delete keys. A shard refuses writes when most of its members have none."
+      - {eval_time: 10m, alertname: AnodeDiskShort}
+      - eval_time: 15m
+        alertname: AnodeDiskSlow
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: anode, instance: n2}
+            exp_annotations:
+              summary: "The disk of n2 is slow: one synced write in 100 takes more than a quarter of a second"
+              description: "Look for other programs that use the disk, and for errors in the log of the kernel."
+      - eval_time: 5m
+        alertname: AnodeDiskErrors
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: anode, instance: n3}
+            exp_annotations:
+              summary: "Writes to the disk of n3 have failed"
+              description: "The node repeats them. `anode health` there shows the error while it lasts. Repair or replace the disk."
+      - {eval_time: 25m, alertname: AnodeDiskErrors}

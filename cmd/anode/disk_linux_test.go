@@ -128,20 +128,8 @@ func TestSlowDisksThatTakeNoWrites(t *testing.T) {
 	if err := db.Put(within(t, patience), "k", []byte("all fail")); err != nil {
 		t.Fatal(err)
 	}
-	reported := func(want bool) {
-		t.Helper()
-		said := ""
-		for deadline := time.Now().Add(patience); strings.Contains(said, "warning: shard") != want || said == ""; time.Sleep(50 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("reported is not %v: %s", want, said)
-			}
-			said, _, _ = run(t, "health", "--admin", p.admin(0))
-		}
-		if want && (!strings.Contains(said, "the disk does not keep up") || !strings.Contains(said, "the shard depends on the disks of the other members") || !strings.Contains(said, "file too large")) {
-			t.Error(said)
-		}
-	}
-	reported(true)
+	p.says(0, 1, "the disk does not store the journal")
+	p.says(0, 1, "file too large")
 	if _, said, exit := run(t, append([]string{"put", "k", "too late", "--timeout", "1s"}, p.reach()...)...); exit == 0 {
 		t.Errorf("a write is acknowledged that a power cut would lose: %s", said)
 	}
@@ -149,7 +137,7 @@ func TestSlowDisksThatTakeNoWrites(t *testing.T) {
 		t.Errorf("while no disk works, it holds %q", got)
 	}
 	p.limit(unix.RLIMIT_FSIZE, unix.RLIM_INFINITY)
-	reported(false)
+	p.says(0, 0, "ok")
 	p.must("put", "k", "v")
 	p.kill()
 	t.Setenv("ANODE_ELECTION_TIMEOUT", "100ms")
