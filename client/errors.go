@@ -55,7 +55,8 @@ var (
 	ErrDataLoss = errors.New("data loss")
 	// ErrOverloaded means that a limit of this client or of a shard refused the request, or kept it
 	// waiting until its context ended or the client was closed. The error text names the limit.
-	// Nothing was applied. If a node is out of memory, delete data or give the node more memory.
+	// Nothing was applied. If a shard is out of memory or disk space, delete data or give its nodes
+	// more.
 	ErrOverloaded = errors.New("overloaded")
 	// ErrTooOld means that the shards no longer keep values of the requested time, or the changes
 	// after a stamp.

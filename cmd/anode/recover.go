@@ -228,7 +228,7 @@ func printRecovered(lost []adminclient.LostShard, addr, output string) error {
 		case l.Reclaiming:
 			fmt.Printf("shard %d: the loss is accepted; the shard serves when all other shards answer, so accept their losses, too; see 'anode status'\n", uint32(l.Shard))
 		case l.Serves && l.From == "":
-			fmt.Printf("shard %d serves again, empty; if you have a dump, restore it now\n", uint32(l.Shard))
+			fmt.Printf("shard %d serves again, empty; if you have a dump, restore it now with --shard %[1]d\n", uint32(l.Shard))
 		case l.Serves:
 			printable.Fprintf(os.Stdout, "shard %d serves again, with %d keys from node %s\n", uint32(l.Shard), l.Keys, l.From)
 		default:
