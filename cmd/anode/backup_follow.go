@@ -18,13 +18,11 @@ import (
 )
 
 const (
-	// followEvery is how often a backup that follows the node looks for new files. timestampEvery
-	// is how often it writes an entry to each shard: without one, nobody knows whether an idle
-	// shard has changed.
-	followEvery, timestampEvery = 500 * time.Millisecond, 3 * time.Second
+	// followEvery is how often a backup that follows the node looks for new records.
+	followEvery = 500 * time.Millisecond
 	// dropEvery is how often old parts are removed while the disk has room.
 	dropEvery = time.Minute
-	// silence is how long a node may write nothing before that is reported.
+	// silence is how long a node or a backup may stand still before that is reported.
 	silence = 10 * time.Second
 )
 
@@ -35,9 +33,10 @@ type follower struct {
 	// full: the disk has been full since the last drop. failing counts the goroutines that fail.
 	full    atomic.Bool
 	failing atomic.Int32
-	// silentSince is the last write of the node before its latest silence.
-	silentSince time.Time
 
+	stamps timestamps
+	// writing follows the last write of the node, and restorable the last time of the directory.
+	writing, restorable progress
 	// first is the first timestamp. The result is printed when the backup has reached it.
 	first    time.Time
 	printed  bool
@@ -61,7 +60,7 @@ func (r *backupRun) follow(ctx context.Context) error {
 		return fmt.Errorf("the backup ends, because the cluster was founded again; what is saved stays usable: %w\n"+
 			"Hint: back up the new cluster into another directory", err)
 	default:
-		f.say(r.UpdateNewest())
+		f.say(r.UpdateLogs())
 	}
 	return nil
 }
@@ -96,27 +95,49 @@ func (f *follower) repeat(ctx context.Context, pause time.Duration, step func(co
 }
 
 func (f *follower) saveLogs(context.Context) error {
-	var err error
-	if written := f.Written(); time.Since(written) <= silence || written.Equal(f.silentSince) {
-		err = f.UpdateLogs()
-	} else if err = f.UpdateNewest(); err == nil { // the node may have been killed
-		f.silentSince = written
-	}
+	err := f.UpdateLogs()
 	if isFull(err) {
 		f.full.Store(true)
 	}
 	return err
 }
 
-// round writes a timestamp, removes what is old, and reports what can be restored.
+// round writes a timestamp, unless the cluster is idle, and reviews the backup.
 func (f *follower) round(ctx context.Context) error {
+	if !f.stamps.due(time.Now()) {
+		if err := f.review(ctx, f.ping(ctx)); !f.stamps.due(time.Now()) {
+			return err
+		}
+	}
+	began := time.Now()
 	now, unanswered := f.timestamp(ctx)
-	if unanswered != nil {
-		unanswered = fmt.Errorf("the backup may lack the last writes, because the cluster does not answer: %w", unanswered)
+	if unanswered == nil {
+		f.stamps.add(now, began)
 	}
 	f.first = cmp.Or(f.first, now)
 	if !wait.Sleep(ctx, 2*followEvery) { // until the timestamp is saved
 		return nil
+	}
+	return f.review(ctx, unanswered)
+}
+
+// ping finds out whether the cluster answers, without a write.
+func (f *follower) ping(ctx context.Context) error {
+	if err := f.connect(ctx); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, f.reach.Timeout)
+	defer cancel()
+	_, err := f.db.Now(ctx)
+	return err
+}
+
+// review removes what is old, and reports what can be restored. unanswered is the error of the last
+// request to the cluster, or nil.
+func (f *follower) review(ctx context.Context, unanswered error) error {
+	f.stamps.idle = false
+	if unanswered != nil {
+		unanswered = fmt.Errorf("the backup may lack the last writes, because the cluster does not answer: %w", unanswered)
 	}
 	if f.full.Swap(false) || time.Now().After(f.nextDrop) {
 		f.nextDrop, f.dropped = time.Now().Add(min(dropEvery, f.keep)), f.dropOld(ctx)
@@ -125,6 +146,7 @@ func (f *follower) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	f.stamps.idle = unanswered == nil && f.stamps.cover(report)
 	if !f.printed && !f.first.IsZero() && !report.Saved.Before(f.first) {
 		f.printed, f.gaps = true, report.Times.Gaps()
 		f.say(f.print(report))
@@ -139,14 +161,18 @@ func (f *follower) round(ctx context.Context) error {
 
 // stalled returns an error if the last time that can be restored stands still.
 func (f *follower) stalled(report *backup.Report) error {
-	switch written := f.Written(); {
+	written := f.Written()
+	// The times of files are coarse.
+	silent := f.writing.stalled(written, f.stamps.began.Add(-time.Second), time.Now())
+	stuck := f.restorable.stalled(report.Times.Last().To, f.stamps.shown, time.Now())
+	switch {
 	case written.IsZero():
 		return fmt.Errorf("the backup has ended, because node %s has no journal any more: it has left the cluster, or has lost its files", f.node.Name)
-	case time.Since(written) > silence:
+	case silent:
 		return fmt.Errorf("the backup ends at %s, because node %s has written nothing since then: is it running?", written.Format(time.RFC3339), f.node.Name)
 	case report.CutOff != nil:
 		return errors.Join(errCutOff, report.CutOff)
-	case !f.printed || time.Since(report.Times.Last().To) < silence: // the backup of a new member needs a moment
+	case !f.printed || !stuck: // the backup of a new member needs a moment
 		return nil
 	case len(report.Stranded) == 0 && len(report.Behind) > 0:
 		return errors.Join(errors.New(describeBehind(report.Behind, report.Times)), errors.Join(report.Damaged...))

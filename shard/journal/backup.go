@@ -31,6 +31,10 @@ type Backup struct {
 	last segmentID
 	// copied says how far the segments are copied that cannot be linked.
 	copied map[uint64]place
+	// tail says where the tail ends, or is zero. logged is when the node has logged its last record.
+	// See backup_tail.go.
+	tail   tailEnd
+	logged time.Time
 	// newest is the newest checkpoint at the last update, or 0. updated says that there was an
 	// update.
 	newest  uint64
@@ -60,13 +64,16 @@ func NewBackup(from, into string, bootstrap uint64) *Backup {
 // update.
 func (b *Backup) Dir() string { return b.to }
 
-// Written returns when the replica has written to its journal the last time.
+// Written returns when the replica has written to its journal or to the node log the last time.
 func (b *Backup) Written() (last time.Time) {
 	numbers, _ := list(b.from, segmentPrefix) // without a journal nothing was written
 	for _, n := range numbers {
 		if info, err := os.Stat(numbered(b.from, segmentPrefix, n)); err == nil && info.ModTime().After(last) {
 			last = info.ModTime()
 		}
+	}
+	if !last.IsZero() && b.logged.After(last) {
+		return b.logged
 	}
 	return last
 }

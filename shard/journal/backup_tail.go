@@ -8,65 +8,103 @@ import (
 	"github.com/anodekv/anode/internal/fsync"
 )
 
-// The newest records of a journal may be only in the node log. A backup copies them into a segment
-// of its own, the tail, which has the number of the journal's next one. A later update removes the
-// tail when it has the same records from the journal, or replaces it by that next segment.
+// The newest records of a journal may be only in the node log, for as long as its shard is idle. A
+// backup copies them into a segment of its own, the tail, which has the number of the journal's
+// next one. Later updates extend the tail. They remove it when they have the same records from the
+// journal, or replace it by that next segment.
+
+// isTail reports whether a segment is the tail of a backup.
+func (s segment) isTail() bool { return s.flags&fromNodeLog != 0 }
+
+// tailEnd is the place of the next batch in a tail.
+type tailEnd struct {
+	of segment
+	at place
+}
 
 // AddTail adds the records that follow the last update in the node log. The log must have been read
 // before that update: it drops only what the segments have.
-func (b *Backup) AddTail(logged *Logged) error {
-	stream := logged.streams[b.last.stream()]
+func (b *Backup) AddTail(log *NodeLogReader) error {
+	logged := log.streams[b.last.stream()]
 	at, copied := b.copied[b.last.Segment]
-	if stream == nil || !copied {
+	if logged == nil || !copied {
 		return nil
 	}
-	data := stream.after(at.position)
+	b.logged = logged.written
+	logged.forget(at.position)
+	data := logged.after(at.position)
 	if len(data) == 0 {
 		return nil
 	}
-	if has, err := b.hasBeyond(at.position + uint64(len(data))); has || err != nil {
+	saved, err := b.saved.survey(b.to)
+	if err != nil {
 		return err
 	}
+	switch newest := saved.segments[len(saved.segments)-1]; {
+	case newest.Segment <= b.last.Segment:
+		return b.beginTail(at.position, data)
+	case newest.Segment == b.last.Segment+1 && newest.isTail():
+		return b.extendTail(newest, logged)
+	}
+	return nil // the backup has a segment that the node has lost
+}
+
+// beginTail writes a tail with the data at a position.
+func (b *Backup) beginTail(position uint64, data []byte) error {
 	// No process has incarnation 0, so no batch of the tail passes for one of the next segment.
-	h := header{segmentID: b.last, Position: at.position, Flags: fromNodeLog}
-	h.Segment, h.Incarnation = h.Segment+1, 0
-	return fsync.File{Path: numbered(b.to, segmentPrefix, h.Segment)}.ReplaceWith(func(out *os.File) error {
-		return writeBatches(out, h, data)
+	id := b.last
+	id.Segment, id.Incarnation = id.Segment+1, 0
+	b.tail = tailEnd{}
+	return fsync.File{Path: numbered(b.to, segmentPrefix, id.Segment)}.ReplaceWith(func(out *os.File) error {
+		_, err := writeTail(out, id, place{position: position}, data)
+		return err
 	})
 }
 
-// hasBeyond reports whether the backup has something behind the journal's newest segment that a
-// tail up to a position must not replace: a segment that the node has lost, or a longer tail.
-func (b *Backup) hasBeyond(position uint64) (bool, error) {
-	saved, err := b.saved.survey(b.to)
+// extendTail appends the records that a tail lacks.
+func (b *Backup) extendTail(tail segment, logged *streamEnd) error {
+	out, err := os.OpenFile(numbered(b.to, segmentPrefix, tail.Segment), os.O_RDWR, 0)
 	if err != nil {
-		return false, err
+		return err
 	}
-	newest := saved.segments[len(saved.segments)-1]
-	if _, isTail := saved.findTail(b.last.Segment + 1); !isTail || newest.Segment != b.last.Segment+1 {
-		return newest.Segment > b.last.Segment, nil
+	defer out.Close()
+	if b.tail.of != tail {
+		b.tail = tailEnd{tail, place{position: tail.first}}
+		b.scanner.reset(out)
+		for b.tail.at.next(b.scanner, tail.segmentID) != nil {
+		}
 	}
-	end, err := saved.validUntil(newest, position)
-	return end >= position, err
+	data := logged.after(b.tail.at.position)
+	if len(data) == 0 {
+		return nil
+	}
+	end, err := writeTail(out, tail.segmentID, b.tail.at, data)
+	if err != nil {
+		return err
+	}
+	if err := out.Sync(); err != nil {
+		return err
+	}
+	b.tail.at = end
+	return nil
 }
 
-// writeBatches writes a segment. h is the header of its first batch.
-func writeBatches(out io.WriterAt, h header, data []byte) error {
-	var offset int64
+// writeTail writes data as batches of a tail, from a place on. It returns where they end.
+func writeTail(out io.WriterAt, id segmentID, at place, data []byte) (place, error) {
 	for part := range slices.Chunk(data, maxBatch-headerSize) {
 		batch := append(make([]byte, headerSize), part...)
-		h.Previous = h.seal(batch)
-		if _, err := out.WriteAt(batch, offset); err != nil {
-			return err
+		sum := header{segmentID: id, Position: at.position, Previous: at.previous, Flags: fromNodeLog}.seal(batch)
+		if _, err := out.WriteAt(batch, at.offset); err != nil {
+			return at, err
 		}
-		offset, h.Position = offset+sizeOnDisk(len(part)), h.Position+uint64(len(part))
+		at = place{offset: at.offset + sizeOnDisk(len(part)), previous: sum, position: at.position + uint64(len(part))}
 	}
-	return nil
+	return at, nil
 }
 
 // findTail returns the tail with a number among the segments of a backup.
 func (d *disk) findTail(number uint64) (tail segment, found bool) {
-	i := slices.IndexFunc(d.segments, func(s segment) bool { return s.Segment == number && s.flags&fromNodeLog != 0 })
+	i := slices.IndexFunc(d.segments, func(s segment) bool { return s.Segment == number && s.isTail() })
 	if i < 0 {
 		return tail, false
 	}
@@ -85,7 +123,7 @@ func (b *Backup) replaceTail(saved *disk, s segment) error {
 // it. The tail would hide the rest of the copy.
 func (b *Backup) dropTail(saved *disk, s segment) error {
 	tail, found := saved.findTail(s.Segment + 1)
-	if !found {
+	if !found || b.copied[s.Segment].position <= tail.first {
 		return nil
 	}
 	end, err := saved.validUntil(tail, tail.end)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 )
 
 // History reads a backup of a journal. It can begin at each checkpoint, and at the beginning of the
@@ -34,26 +33,34 @@ func OpenHistory(dir string) (*History, error) {
 func (h *History) Refresh() (sizes map[uint64]int64, err error) {
 	// A backup adds a checkpoint after the stream that leads to it.
 	checkpoints, _ := list(h.dir, checkpointPrefix) // the survey fails, too
-	var d *disk
-	if err := retry(h.dir, func() (err error) {
-		d, err = h.surveyor.survey(h.dir)
-		if errors.Is(err, errMoved) && d != nil && len(d.segments) > 0 {
-			// Drop removes the oldest segment first, after its checkpoints. So the rest is whole.
-			return nil
-		}
-		return err
-	}); err != nil {
+	if err := h.findSegments(); err != nil {
 		return nil, err
 	}
-	h.Owner, h.Checkpoints, h.disk = d.segments[0].Owner, checkpoints, d
+	h.Owner, h.Checkpoints = h.disk.segments[0].Owner, checkpoints
 	sizes = map[uint64]int64{}
-	for _, s := range d.segments {
+	for _, s := range h.disk.segments {
 		if info, err := os.Stat(numbered(h.dir, segmentPrefix, s.Segment)); err == nil {
 			sizes[s.first] = info.Size()
 		}
 	}
 	return sizes, nil
 }
+
+func (h *History) findSegments() error {
+	return retry(h.dir, func() error {
+		d, err := h.surveyor.survey(h.dir)
+		// Drop removes the oldest segment first, after its checkpoints. So the rest is whole.
+		if err != nil && (!errors.Is(err, errMoved) || d == nil || len(d.segments) == 0) {
+			return err
+		}
+		h.disk = d
+		return nil
+	})
+}
+
+// HasTail reports whether the last segment is a tail, see backup_tail.go. A backup removes or
+// replaces that file when other segments have its records.
+func (h *History) HasTail() bool { return h.disk.segments[len(h.disk.segments)-1].isTail() }
 
 // Whole reports whether the beginning of the stream is there.
 func (h *History) Whole() bool { return h.disk.segments[0].first == 0 }
@@ -126,94 +133,8 @@ func (h *History) Replay(checkpoint uint64, state Loader, done func() bool) erro
 // Skim is Replay without the state of the checkpoint: it calls only [Loader.Empty] and
 // [Loader.Apply].
 func (h *History) Skim(checkpoint uint64, state Loader, done func() bool) error {
-	_, err := h.Tail(checkpoint, state)(done)
+	_, err := h.NewSkimmer(checkpoint, state).Read(done)
 	return err
-}
-
-// Tail is [History.Skim] in steps: after a refresh, the next call of the result reads what is new.
-// That returns the position up to which the stream continues the state. It returns 0 if the journal
-// has replaced something that was read; then begin again.
-func (h *History) Tail(checkpoint uint64, state Loader) func(done func() bool) (uint64, error) {
-	t := &tail{replay: &replay{state: state}}
-	return func(done func() bool) (uint64, error) {
-		if t.next < checkpoint {
-			f, head, err := h.openCheckpoint(checkpoint)
-			if err != nil {
-				return checkpoint, err
-			}
-			_ = f.Close()
-			t.begin(head.Op, head.Position)
-			t.reached = checkpoint
-		}
-		if slices.ContainsFunc(h.disk.segments, t.replacedBy) {
-			return 0, nil
-		}
-		// After a snapshot has replaced the state, only a checkpoint continues it.
-		replaced := func() bool { return t.detached && len(h.Checkpoints) > 0 && slices.Max(h.Checkpoints) > t.reached }
-		err := h.read(t, func() bool { return done() || replaced() })
-		return t.reached, err
-	}
-}
-
-// tail is a replay that can go on when the stream has grown.
-type tail struct {
-	*replay
-	// at is the next batch in the segment in.
-	in segmentID
-	at place
-	// reached is the position up to which the stream has continued the state.
-	reached uint64
-}
-
-// replacedBy reports whether a segment has replaced a part of what was read.
-func (t *tail) replacedBy(s segment) bool {
-	return t.in != segmentID{} && t.in != s.segmentID && s.Segment >= t.in.Segment && s.first < t.next
-}
-
-// read feeds the stream. It returns an error if a part of it is missing.
-func (h *History) read(t *tail, done func() bool) error {
-	for _, s := range h.disk.segments {
-		if s.end <= t.next {
-			continue
-		}
-		if done() {
-			break
-		}
-		path := numbered(h.dir, segmentPrefix, s.Segment)
-		if s.first > t.next {
-			return fmt.Errorf("the records before %s are missing or damaged", path)
-		}
-		f, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		h.disk.scanner.reset(f)
-		t.readSegment(s, h.disk.scanner, done)
-		_ = f.Close()
-		if t.state.Newer() {
-			return ErrNewer
-		}
-	}
-	return nil
-}
-
-func (t *tail) readSegment(s segment, from *scanner, done func() bool) {
-	if t.in != s.segmentID || s.flags&fromNodeLog != 0 { // the file may be another one by now
-		t.in, t.at = s.segmentID, place{position: s.first}
-	}
-	for t.at.position < s.end && !done() {
-		first := t.at.position
-		batch := t.at.next(from, s.segmentID)
-		if batch == nil {
-			return
-		}
-		if end := min(t.at.position, s.end); end > t.next {
-			t.feed(batch[headerSize:][t.next-first : end-first])
-		}
-		if !t.detached {
-			t.reached = t.next
-		}
-	}
 }
 
 // Drop removes the checkpoints before one of them, and what only they need.

@@ -446,9 +446,8 @@ func trimLog(t testing.TB) string {
 
 // backUpNewest updates a backup of a shard, with the records in the node log.
 func (n *simNode) backUpNewest(b *Backup) {
-	logged, err := ReadNodeLog(n.dir)
-	succeed(n.t, err)
-	succeed(n.t, errors.Join(b.Update(), b.AddTail(logged)))
+	log := NewNodeLogReader(n.dir)
+	succeed(n.t, errors.Join(log.Read(), b.Update(), b.AddTail(log)))
 }
 
 func backUpKilled(t testing.TB) string {
@@ -489,7 +488,7 @@ func continueBackup(t testing.TB) string {
 	n := newSimNode(t, 0, 1)
 	s, into := n.shards[0], t.TempDir()
 	var history *History
-	var follow func(func() bool) (uint64, error)
+	var follow *Skimmer
 	state := &machine{}
 	for round := range 24 {
 		for range 4 {
@@ -511,9 +510,9 @@ func continueBackup(t testing.TB) string {
 		_, err := history.Refresh()
 		for reached := uint64(0); reached == 0 && err == nil; {
 			if follow == nil {
-				follow = history.Tail(0, state)
+				follow = history.NewSkimmer(0, state)
 			}
-			if reached, err = follow(func() bool { return false }); reached == 0 {
+			if reached, err = follow.Read(func() bool { return false }); reached == 0 {
 				follow = nil
 			}
 		}

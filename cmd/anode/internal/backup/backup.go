@@ -30,7 +30,8 @@ type Backup struct {
 	mu   sync.Mutex
 	info info
 	layout
-	shards []*followed // those of the node
+	shards  []*followed // those of the node
+	nodeLog *journal.NodeLogReader
 	// unfinished has the errors of shards that have left, until they are reported.
 	unfinished []error
 }
@@ -70,6 +71,7 @@ func Begin(node *server.Config, into string) (*Backup, error) {
 		}
 		b.info.Bootstrap = h.Owner.Bootstrap
 	}
+	b.nodeLog = journal.NewNodeLogReader(node.DataDir)
 	b.aside.ctx, b.aside.stop = context.WithCancel(context.Background())
 	if err := b.prepareDir(); err != nil {
 		return nil, err
@@ -146,33 +148,15 @@ func (b *Backup) Update(ctx context.Context) error {
 		s.failed = nil // so it is tried at once
 	}
 	b.mu.Unlock()
-	err := b.UpdateNewest()
+	err := b.UpdateLogs()
 	b.aside.Wait()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return errors.Join(err, errors.Join(b.failedAside()...))
 }
 
-// UpdateNewest is [Backup.Update], but does not wait for checkpoints. Later calls return their
+// UpdateLogs is [Backup.Update], but does not wait for checkpoints. Later calls return their
 // errors.
-func (b *Backup) UpdateNewest() error {
-	logged, unread := journal.ReadNodeLog(b.node.DataDir)
-	failed := errors.Join(b.UpdateLogs(), unread)
-	if unread != nil {
-		return failed
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, s := range b.shards {
-		if err := s.AddTail(logged); err != nil {
-			failed = errors.Join(failed, fmt.Errorf("back up %v: %w", s.id, err))
-		}
-	}
-	return failed
-}
-
-// UpdateLogs is [Backup.UpdateNewest] without the records that are only in the node log, which
-// takes long to read. A node that runs writes them to its journals within a second.
 func (b *Backup) UpdateLogs() error {
 	if _, err := readInfo(b.dir); errors.Is(err, ErrNoBackup) {
 		return fmt.Errorf("%s is gone, and nothing is backed up: put it back, or start the command again",
@@ -180,25 +164,34 @@ func (b *Backup) UpdateLogs() error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	failed := b.followLayout()
+	failed := errors.Join(b.nodeLog.Read(), b.followLayout())
 	for _, s := range slices.Clone(b.shards) {
 		if !slices.Contains(b.shards, s) {
 			continue
 		}
-		checkpoints, err := s.UpdateLog()
-		if checkpoints != nil {
-			b.copyAside(s, checkpoints)
-		} else {
-			s.failed = nil
-		}
+		err := b.updateLog(s)
 		if err != nil && !b.notFormed(s.id, err) && (b.followLayout() != nil || slices.Contains(b.shards, s)) { // or it has just left
 			failed = errors.Join(failed, fmt.Errorf("back up %v: %w", s.id, err))
 		}
+	}
+	if failed != nil { // records that cannot be saved must not pile up in memory
+		b.nodeLog = journal.NewNodeLogReader(b.node.DataDir)
 	}
 	if b.removed {
 		failed = errors.Join(failed, b.left())
 	}
 	return errors.Join(failed, errors.Join(b.failedAside()...))
+}
+
+// updateLog adds the new records of a shard. The caller holds mu.
+func (b *Backup) updateLog(s *followed) error {
+	checkpoints, err := s.UpdateLog()
+	if checkpoints != nil {
+		b.copyAside(s, checkpoints)
+	} else {
+		s.failed = nil
+	}
+	return errors.Join(err, s.AddTail(b.nodeLog))
 }
 
 // ErrLeft means that a node was removed.

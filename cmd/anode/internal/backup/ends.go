@@ -145,7 +145,7 @@ func (r *replica) reaches(position uint64) bool {
 	reached := r.last().Last
 	if reached < position && len(r.Checkpoints) > 0 {
 		// An error only says why it stops.
-		reached, _ = r.Tail(slices.Max(r.Checkpoints), &span{})(func() bool { return false })
+		reached, _ = r.NewSkimmer(slices.Max(r.Checkpoints), &span{}).Read(func() bool { return false })
 	}
 	return reached >= position
 }

@@ -21,7 +21,9 @@ const indexFile = "index-1"
 type index struct {
 	// Sizes are those of the segments that were read, by their positions.
 	Sizes map[uint64]int64 `json:"Sizes"`
-	Runs  []*run           `json:"Runs"`
+	// EndsWithTail is [journal.History.HasTail] for these segments.
+	EndsWithTail bool   `json:"EndsWithTail,omitempty"`
+	Runs         []*run `json:"Runs"`
 	// Unloadable has the errors of the checkpoints that were read beyond their heads, and failed.
 	Unloadable map[uint64]string `json:"Unloadable"`
 }
@@ -50,16 +52,22 @@ func (x *index) write(dir string) error {
 }
 
 // compare reports whether the index is still valid for some segments: the oldest may be gone, and
-// the log may have grown at its end.
+// the log may have grown at its end. The records of a tail may have moved to other files.
 func (x *index) compare(sizes map[uint64]int64) (valid, grown bool) {
 	if len(x.Sizes) == 0 {
 		return false, true
 	}
-	first, last := slices.Min(slices.Collect(maps.Keys(sizes))), slices.Max(slices.Collect(maps.Keys(x.Sizes)))
-	for position, size := range x.Sizes {
-		if position >= first && sizes[position] < size {
+	lasting := slices.Sorted(maps.Keys(x.Sizes))
+	if x.EndsWithTail {
+		tail := lasting[len(lasting)-1]
+		lasting, grown = lasting[:len(lasting)-1], sizes[tail] != x.Sizes[tail]
+	}
+	first, last := slices.Min(slices.Collect(maps.Keys(sizes))), uint64(0)
+	for _, position := range lasting {
+		if position >= first && sizes[position] < x.Sizes[position] {
 			return false, true
 		}
+		last = position
 	}
 	for position, size := range sizes {
 		if size != x.Sizes[position] {

@@ -23,10 +23,12 @@ type replica struct {
 	end txn.Timestamp
 	// wall is the time of day of the last entry. Times after undated are times of day.
 	wall, undated txn.Timestamp
-	losses        losses
+	// changed is the clock of the last entry that did more than move the clock, or later.
+	changed txn.Timestamp
+	losses  losses
 	damage
 	// tail extends the last run, or is nil. unsaved: the index is newer than its file.
-	tail    func(done func() bool) (uint64, error)
+	tail    *runReader
 	unsaved bool
 }
 
@@ -40,6 +42,7 @@ func (r *replica) refresh(busy bool) error {
 	if err := r.findStarts(sizes); err != nil {
 		return err
 	}
+	hasTail := r.HasTail()
 	valid, grown := r.compare(sizes)
 	if grown && (busy || r.tail == nil) && !r.ignoresIndex {
 		stored := readIndex(r.dir)
@@ -60,7 +63,7 @@ func (r *replica) refresh(busy bool) error {
 		if err := r.extend(grown); err != nil {
 			return err
 		}
-		r.Sizes = sizes
+		r.Sizes, r.EndsWithTail = sizes, hasTail
 	}
 	for _, s := range r.starts {
 		if r.unloadable(s) {
@@ -109,10 +112,10 @@ func (r *replica) readLast() error {
 	last, resumed := r.last(), r.tail != nil
 	for _, s := range slices.Backward(r.starts) {
 		if r.tail == nil && last.has(s) {
-			r.tail = r.Tail(s.checkpoint, newRunner(last, &s, r.bootstrap))
+			r.tail = newRunReader(r.History, s.checkpoint, newRunner(last, &s, r.bootstrap))
 		}
 	}
-	position, err := r.tail(func() bool { return false })
+	position, err := r.tail.Read(func() bool { return false })
 	if _, unread := errors.AsType[*fs.PathError](err); unread || errors.Is(err, journal.ErrNewer) {
 		r.index, r.tail = index{}, nil // the file says nothing about a gap
 		return err
@@ -122,8 +125,29 @@ func (r *replica) readLast() error {
 		return r.readLast()
 	}
 	last.Last, last.Damage, r.unsaved = position, "", true
+	r.changed = r.tail.changed()
 	if err != nil {
 		last.Damage = err.Error()
 	}
 	return nil
+}
+
+// runReader lets a runner follow a log.
+type runReader struct {
+	*journal.Skimmer
+	runner *runner
+}
+
+func newRunReader(h *journal.History, checkpoint uint64, n *runner) *runReader {
+	return &runReader{h.NewSkimmer(checkpoint, n), n}
+}
+
+// changed returns [span.changed] with the last entries, too. Only later entries show that those are
+// chosen, and an idle shard has none.
+func (r *runReader) changed() txn.Timestamp {
+	s := span{clocks: r.runner.clocks, least: r.runner.least, changed: r.runner.changed}
+	for _, body := range r.Unapplied() {
+		s.Apply(0, body)
+	}
+	return s.changed
 }

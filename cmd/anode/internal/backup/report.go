@@ -31,6 +31,8 @@ type Report struct {
 	Shards, Of int
 	// Saved is the time up to which the shards of this node are saved.
 	Saved time.Time
+	// Changed is the time of the last entry of these shards that did more than move a clock.
+	Changed time.Time
 	// CutOff names the damaged checkpoints because of which Saved stands still.
 	CutOff error
 
@@ -51,12 +53,13 @@ func (b *Backup) Report() (*Report, error) {
 	defer b.mu.Unlock()
 	a.learn(b.known) // a full disk may lack it
 	r := &Report{Damaged: a.Damaged}
-	saved := twopc.Never
+	saved, changed := twopc.Never, txn.Timestamp(0)
 	for _, s := range b.shards {
 		r.journals = append(r.journals, s.Dir())
 		if !a.info.vacant(s.id) {
 			r.Shards++
 			saved = min(saved, a.savedUntil(s.id, s.Dir()))
+			changed = max(changed, a.changedAt(s.id, s.Dir()))
 			r.CutOff = errors.Join(r.CutOff, a.cutOff[s.Dir()])
 		}
 	}
@@ -82,7 +85,7 @@ func (b *Backup) Report() (*Report, error) {
 		g := wire.ShardID(id)
 		excused = excused.Union(slots.AtBootstrap(a.shardMap(), g)).Union(b.entries.Of(a.shardMap(), g).Slots)
 	}
-	r.Times, r.Saved = a.times(true, excused), timeOf(saved)
+	r.Times, r.Saved, r.Changed = a.times(true, excused), timeOf(saved), timeOf(changed)
 	if len(r.Times) > 0 && len(excused) == 0 {
 		r.Behind = a.Behind(r.Times.Last().To)
 	}
@@ -102,6 +105,16 @@ func (a *Archive) savedUntil(id topology.ID, dir string) (end txn.Timestamp) {
 		end = max(end, p.To)
 	}
 	return end
+}
+
+// changedAt returns [replica.changed] of one journal, or 0.
+func (a *Archive) changedAt(id topology.ID, dir string) txn.Timestamp {
+	for _, r := range a.replicas[id] {
+		if r.dir == dir {
+			return r.changed
+		}
+	}
+	return 0
 }
 
 // has reports whether a pattern matches in any node's directory of a shard.

@@ -72,7 +72,7 @@ type runner struct {
 // newRunner lets a run go on from one of its starts. It forgets what has followed that.
 func newRunner(r *run, s *start, bootstrap topology.Map) *runner {
 	n := &runner{run: r, bootstrap: bootstrap, held: s.holding, op: s.generation.Base()}
-	n.span = span{clocks: s.clocks, least: s.clocks.clock, end: s.clock, see: n.command}
+	n.span = span{clocks: s.clocks, least: s.clocks.clock, end: s.clock, changed: s.clock, see: n.command}
 	for client := range r.Votes {
 		r.Votes.remove(client, func(v vote) bool { return v.Time > s.clocks.clock })
 	}

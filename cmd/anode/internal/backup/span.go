@@ -27,6 +27,8 @@ type span struct {
 	generation       wire.Generation // of the first entry
 	// least is the clock if it follows no time that a client has seen. So it is never too late.
 	least txn.Timestamp
+	// changed is least after the last command that did more than move the clock.
+	changed txn.Timestamp
 	// If they are set, reach is called before the time of day changes, and write after each command
 	// that may write.
 	reach func(wall txn.Timestamp, stepped bool)
@@ -124,10 +126,27 @@ func (s *span) command(kind wire.Kind, body []byte) (writes bool) {
 		}
 	}
 	s.clock, s.least = max(s.clock, to), max(s.least, to)
+	if !onlyMovesClock(kind, message) {
+		s.changed = s.least
+	}
 	if s.see != nil {
 		s.see(message)
 	}
 	return writes || kind == wire.KindSweep
+}
+
+// onlyMovesClock reports whether a command is one that an idle cluster logs, too: a timestamp, or
+// the upkeep of a shard. The outcome of a transaction counts with its vote.
+func onlyMovesClock(kind wire.Kind, message any) bool {
+	switch m := message.(type) {
+	case *txn.Submit:
+		return m.Work.Empty()
+	case *twopc.Prepare:
+		return m.Work.Empty()
+	case *twopc.Commit, *twopc.Abort, *twopc.Advance, *txn.EndSession:
+		return true
+	}
+	return kind == wire.KindOpenSession || kind == wire.KindForget || kind == wire.KindCollect
 }
 
 // decode returns the message of a command, or nil if it is invalid or of no interest.
