@@ -8,11 +8,10 @@ import (
 	"github.com/anodekv/anode/internal/wait"
 )
 
-const (
-	// A member of a node log writes its segments after memberDelay, or when memberBytes wait.
-	memberDelay = 500 * time.Millisecond
-	memberBytes = maxBatch
-)
+// memberBytes is the amount of waiting records from which a member writes its segments. It writes
+// fewer only when it is asked to: by a lap or a failure of the log, a checkpoint, a reader of the
+// archive, or its own end. So an entry that only moves an idle shard's clock costs no write there.
+const memberBytes = maxBatch
 
 // member is a journal whose newest records are durable in a node log.
 type member struct {
@@ -76,6 +75,15 @@ func (m *member) oldest(unwritten time.Time) time.Time {
 		return since
 	}
 	return unwritten
+}
+
+// writeLogged copies the records that only the log has into the segments. The caller holds the
+// writer's lock. After a failure the records stay in the log.
+func (m *member) writeLogged() {
+	w, end := m.writer, m.logged.Load()
+	for err := error(nil); err == nil && w.synced.Load() < end; {
+		err = w.write(false, w.segments.take(w.ring, end, false)...)
+	}
 }
 
 // leave removes the marker of the journal in a directory, whose segments have all records. If

@@ -289,7 +289,7 @@ func (j *Journal) joinNodeLog() error {
 		return removeMarker(j.cfg.Dir, j.files)
 	}
 	w.member = &member{log: log, writer: w, stream: j.id.stream()}
-	w.beat, w.limit = beat{delay: memberDelay}, min(w.limit, memberBytes)
+	w.limit = min(w.limit, memberBytes)
 	if err := log.join(j.cfg.Dir, w.member); err != nil {
 		return err
 	}

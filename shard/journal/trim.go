@@ -41,6 +41,9 @@ func (j *Journal) takeUnneeded() []uint64 {
 	if j.ended.Load() {
 		return nil
 	}
+	if m := j.writer.member; m != nil { // or old records would get into the next file
+		m.writeLogged()
+	}
 	s := j.writer.segments
 	if s.size > s.limit/trimmedShare {
 		s.close()

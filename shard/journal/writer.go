@@ -261,6 +261,10 @@ func (w *writer) await() bool {
 			continue
 		}
 		limit := synced + w.limit
+		if w.member != nil && end < limit && w.asked.Load() <= synced { // the node log takes the records
+			w.sleep(limit, 0)
+			continue
+		}
 		wait := time.Until(w.beat.due(*w.oldest.Load()))
 		if wait <= 0 || end >= limit || w.asked.Load() > synced {
 			return true
