@@ -6,8 +6,8 @@
 //	db, err := client.Open(ctx, client.Config{Servers: servers, Observer: observer})
 //
 // Each read, write and transaction has a span, as a child of the span in its context. The spans of
-// an update contain the spans of its reads and of its commit, and name the number of attempts and
-// the key of the last conflict. Spans contain keys; metrics do not.
+// an update contain the spans of its reads and of its commit, and name the number of attempts.
+// Keys can hold personal data, so spans have them only with [WithKeys]. Metrics never have keys.
 //
 //	metric                         type, unit      attributes
 //	db.client.operation.duration   histogram, s    db.operation.name, error.type
@@ -19,6 +19,9 @@ package otel
 import (
 	"context"
 	"errors"
+	"strconv"
+	"strings"
+	"unicode/utf8"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
@@ -40,10 +43,19 @@ type Observer struct {
 	tracer   trace.Tracer
 	duration metric.Float64Histogram
 	retries  metric.Int64Counter
+	withKeys bool
 }
 
+// Option changes what an [Observer] reports.
+type Option func(*Observer)
+
+// WithKeys adds keys to spans: anode.key, and anode.conflict_key for the last conflict. A key that
+// is not printable UTF-8 is quoted as in Go. The status of a span then has the whole text of its
+// error, which can name keys. Without the option it has only the kind of the error.
+func WithKeys() Option { return func(o *Observer) { o.withKeys = true } }
+
 // New returns an observer. Several clients can share it.
-func New(traces trace.TracerProvider, metrics metric.MeterProvider) (*Observer, error) {
+func New(traces trace.TracerProvider, metrics metric.MeterProvider, opts ...Option) (*Observer, error) {
 	meter := metrics.Meter(scope)
 	duration, err := meter.Float64Histogram("db.client.operation.duration", metric.WithUnit("s"),
 		metric.WithDescription("Duration of operations of the anode client."), metric.WithExplicitBucketBoundaries(buckets...))
@@ -52,15 +64,17 @@ func New(traces trace.TracerProvider, metrics metric.MeterProvider) (*Observer, 
 	if err = errors.Join(err, bad); err != nil {
 		return nil, err
 	}
-	return &Observer{tracer: traces.Tracer(scope), duration: duration, retries: retries}, nil
+	o := &Observer{tracer: traces.Tracer(scope), duration: duration, retries: retries}
+	for _, opt := range opts {
+		opt(o)
+	}
+	return o, nil
 }
 
 // Begin starts a span.
 func (o *Observer) Begin(ctx context.Context, op client.Op) context.Context {
 	ctx, span := o.tracer.Start(ctx, op.Name, trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(system, name(&op)))
-	if op.Key != "" {
-		span.SetAttributes(attribute.String("anode.key", op.Key))
-	}
+	o.setKey(span, "anode.key", op.Key)
 	return ctx
 }
 
@@ -72,20 +86,37 @@ func (o *Observer) End(ctx context.Context, r client.Result) {
 		span.SetAttributes(attribute.Int("anode.attempts", r.Attempts))
 		o.retries.Add(ctx, int64(r.Attempts-1), metric.WithAttributes(attributes...))
 	}
-	if r.ConflictKey != "" {
-		span.SetAttributes(attribute.String("anode.conflict_key", r.ConflictKey))
-	}
+	o.setKey(span, "anode.conflict_key", r.ConflictKey)
 	if r.Shard >= 0 {
 		span.SetAttributes(attribute.Int64("anode.shard", r.Shard))
 	}
 	if kind := errorType(r.Err); kind != "" {
 		failed := attribute.String("error.type", kind)
 		span.SetAttributes(failed)
-		span.SetStatus(codes.Error, r.Err.Error())
+		span.SetStatus(codes.Error, o.describe(r.Err, kind))
 		attributes = append(attributes, failed)
 	}
 	span.End()
 	o.duration.Record(ctx, r.Duration.Seconds(), metric.WithAttributes(attributes...))
+}
+
+// setKey adds a key to a span. Exporters drop a whole batch of spans if one text is invalid UTF-8.
+func (o *Observer) setKey(span trace.Span, name, key string) {
+	if !o.withKeys || key == "" {
+		return
+	}
+	if !utf8.ValidString(key) || strings.ContainsFunc(key, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		key = strconv.Quote(key)
+	}
+	span.SetAttributes(attribute.String(name, key))
+}
+
+// describe returns the description for the status of a span that has failed.
+func (o *Observer) describe(err error, kind string) string {
+	if !o.withKeys {
+		return kind
+	}
+	return strings.ToValidUTF8(err.Error(), string(utf8.RuneError))
 }
 
 func name(op *client.Op) attribute.KeyValue { return attribute.String("db.operation.name", op.Name) }
@@ -106,7 +137,16 @@ var errorTypes = []struct {
 	{client.ErrTooLarge, "too_large"},
 	{client.ErrTooOld, "too_old"},
 	{client.ErrClosed, "closed"},
+	{client.ErrConditionFailed, "condition_failed"},
+	{client.ErrNotNumber, "not_number"},
+	{client.ErrInvalid, "invalid"},
+	{client.ErrReadOnly, "read_only"},
+	{client.ErrTxnDone, "txn_done"},
+	{client.ErrClock, "clock"},
+	{client.ErrUnsupported, "unsupported"},
+	{client.ErrInternal, "internal"},
 	{context.Canceled, "cancelled"},
+	{context.DeadlineExceeded, "deadline_exceeded"},
 }
 
 // errorType returns the type of an error, or "" if there is none. Errors of the caller's function

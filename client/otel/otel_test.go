@@ -3,8 +3,11 @@ package otel_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
@@ -26,9 +29,9 @@ type observed struct {
 	metrics *metric.ManualReader
 }
 
-func open(t *testing.T) *observed {
+func open(t *testing.T, opts ...anodeotel.Option) *observed {
 	o := &observed{t: t, spans: tracetest.NewInMemoryExporter(), metrics: metric.NewManualReader()}
-	observer, err := anodeotel.New(trace.NewTracerProvider(trace.WithSyncer(o.spans)), metric.NewMeterProvider(metric.WithReader(o.metrics)))
+	observer, err := anodeotel.New(trace.NewTracerProvider(trace.WithSyncer(o.spans)), metric.NewMeterProvider(metric.WithReader(o.metrics)), opts...)
 	o.must(err)
 	cfg := anodetest.Start(t).Config()
 	cfg.Observer = observer
@@ -67,7 +70,7 @@ func value(all []attribute.KeyValue, key string) any {
 
 // The spans of an update that conflicts once: they form a tree, and name the key of the conflict.
 func TestSpans(t *testing.T) {
-	o := open(t)
+	o := open(t, anodeotel.WithKeys())
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	runs := 0
@@ -126,5 +129,61 @@ func TestMetrics(t *testing.T) {
 	}
 	if len(counts) != 2 || counts[nil] != 3 || counts["cancelled"] != 1 {
 		t.Errorf("%v", counts)
+	}
+}
+
+// textsOf uses a key in a conflict, in an error of the client, and in an error of the program. It
+// returns all texts of the spans.
+func (o *observed) textsOf(key string) (texts []string) {
+	ctx, runs := o.t.Context(), 0
+	err := o.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+		if _, err := tx.GetAll(ctx, key); err != nil {
+			return err
+		}
+		if runs++; runs == 1 {
+			o.must(o.Put(ctx, key, []byte("text")))
+		}
+		return fmt.Errorf("%s is taken", key)
+	})
+	if _, added := o.Add(ctx, key, 1); err == nil || added == nil {
+		o.t.Fatal(err, added)
+	}
+	for _, s := range o.spans.GetSpans() {
+		texts = append(texts, s.Status.Description)
+		for _, a := range s.Attributes {
+			texts = append(texts, a.Value.AsString())
+		}
+	}
+	return texts
+}
+
+func TestSpansHaveNoKeysByDefault(t *testing.T) {
+	for _, text := range open(t).textsOf("user/ada@example.com") {
+		if strings.Contains(text, "ada@") {
+			t.Errorf("a span has %q", text)
+		}
+	}
+}
+
+func TestBinaryKeysBecomeValidText(t *testing.T) {
+	o := open(t, anodeotel.WithKeys())
+	for _, text := range o.textsOf("k\x00\xff") {
+		if !utf8.ValidString(text) {
+			t.Errorf("a span has %q", text)
+		}
+	}
+	if key := value(o.span("update").Attributes, "anode.conflict_key"); key != `"k\x00\xff"` {
+		t.Errorf("the key is %v", key)
+	}
+}
+
+func TestErrorsOfTheClientHaveTypes(t *testing.T) {
+	o := open(t)
+	for _, kind := range []error{client.ErrConditionFailed, client.ErrNotNumber, client.ErrInvalid, client.ErrReadOnly,
+		client.ErrTxnDone, client.ErrClock, client.ErrUnsupported, client.ErrInternal, context.DeadlineExceeded} {
+		_ = o.Update(t.Context(), func(context.Context, *client.Txn) error { return kind })
+		if got := value(o.span("update").Attributes, "error.type"); got == nil || got == "_OTHER" {
+			t.Errorf("%q has the type %v", kind, got)
+		}
 	}
 }
