@@ -32,7 +32,8 @@ type buffer struct {
 	rescans *rescans       // nil until a scan has passed many deleted keys
 	cursors []*cursor      // of the scans
 	order   writeOrder
-	fetched int // the bytes of the values that were read
+	size    txn.Size // of the writes and the requirements
+	fetched int      // the bytes of the values that were read
 	// valid means that there was a single read, whose values show one moment within the call. So
 	// there is nothing to validate. Only this file uses it.
 	valid bool
@@ -320,7 +321,7 @@ func (b *buffer) split() (first, second buffer) {
 
 // fork returns an independent copy. It is never valid: that was true of the moment of the read.
 func (b *buffer) fork() buffer {
-	f := buffer{readTime: b.readTime, entries: slices.Clone(b.entries), index: maps.Clone(b.index), fetched: b.fetched, doubt: b.doubt}
+	f := buffer{readTime: b.readTime, entries: slices.Clone(b.entries), index: maps.Clone(b.index), size: b.size, fetched: b.fetched, doubt: b.doubt}
 	f.order = writeOrder{b.order.last, slices.Clone(b.order.combined), slices.Clone(b.order.required)}
 	for i := range f.entries {
 		f.entries[i].needsVersion = true

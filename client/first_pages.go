@@ -43,7 +43,7 @@ func unlimited(q private.Query) private.Query {
 
 // openCursor returns a cursor at the beginning of a query, with any prefetched pages.
 func (t *Txn) openCursor(ctx context.Context, q *private.Query) (cur *cursor, _ error) {
-	if err := t.check("scan", ""); err != nil {
+	if err := t.check(ctx, "scan", ""); err != nil {
 		return nil, err
 	}
 	if err := t.setReadTime(ctx, "scan", ""); err != nil {

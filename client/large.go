@@ -78,7 +78,7 @@ func distinct(keys []string) []string {
 func (t linkedTxn) Prefetch(ctx context.Context, keys []string, limit int) error {
 	var missing []string
 	for i, key := range keys {
-		if err := t.checkWithKey("get", key); err != nil {
+		if err := t.checkWithKey(ctx, "get", key); err != nil {
 			return err
 		}
 		if e := t.find(key); e == nil || !e.known() {

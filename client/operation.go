@@ -131,7 +131,7 @@ func (t *Txn) CompareAndSwap(ctx context.Context, key string, old, next []byte, 
 
 // operate validates a write and adds it. If that fails, so does the commit.
 func (t *Txn) operate(ctx context.Context, op, key string, w txn.Write, opts ...PutOption) error {
-	if err := t.checkWithKey(op, key); err != nil {
+	if err := t.checkWithKey(ctx, op, key); err != nil {
 		return t.failWrite(err)
 	}
 	if t.readOnly {
@@ -160,6 +160,9 @@ func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {
 		return t.failWrite(err)
 	}
 	if !e.written {
+		if err := t.grow(op, key, txn.Size{Entries: 1, KeyBytes: len(key), ValueBytes: len(w.Value)}); err != nil {
+			return err
+		}
 		t.order.place(e)
 		e.written, e.write = true, w
 		return nil
@@ -180,10 +183,25 @@ func (t *Txn) write(ctx context.Context, op, key string, w txn.Write) error {
 	if why != 0 {
 		return t.failWrite(t.failBeforeCommit(ctx, t.order.last, withBounds(operationError(op, key, why), w)))
 	}
+	if err := t.grow(op, key, txn.Size{ValueBytes: len(both.Value) - len(e.write.Value)}); err != nil {
+		return err
+	}
 	if both.Relative() {
 		t.order.combine(e, &w)
 	}
 	e.write = both
+	return nil
+}
+
+// grow counts what a write or a requirement adds to the commit. It fails the transaction beyond a
+// limit, so that the buffer cannot grow without a bound. The meter of the Redis server does that
+// for its transactions, whose scripts may hold more for a while.
+func (t *Txn) grow(op, key string, by txn.Size) error {
+	size := txn.Size{Entries: t.size.Entries + by.Entries, KeyBytes: t.size.KeyBytes + by.KeyBytes, ValueBytes: t.size.ValueBytes + by.ValueBytes}
+	if err := size.Check(); err != nil && t.bulk.meter == nil {
+		return t.failWrite(tooLarge(op, key, err))
+	}
+	t.size = size
 	return nil
 }
 

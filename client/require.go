@@ -26,7 +26,7 @@ import (
 // The commit fails with [ErrUnsupported] if the key's shard is below feature level 18.
 func (t *Txn) Require(ctx context.Context, key string, version Version) error {
 	const op = "require"
-	if err := t.checkWithKey(op, key); err != nil {
+	if err := t.checkWithKey(ctx, op, key); err != nil {
 		return t.failWrite(err)
 	}
 	if version < 0 {
@@ -43,6 +43,9 @@ func (t *Txn) Require(ctx context.Context, key string, version Version) error {
 		}
 		holds = stored[0].Version == version
 	default:
+		if err := t.grow(op, key, txn.Size{Entries: 1, KeyBytes: len(key)}); err != nil {
+			return err
+		}
 		t.order.require(key, version)
 		return nil
 	}

@@ -127,7 +127,7 @@ func (t *Txn) beginScan(ctx context.Context, cur *cursor) error {
 func (t *Txn) next(ctx context.Context, part *scanPart) (pair Pair, ok bool, err error) {
 	cur := part.cursor
 	for {
-		if err := t.check("scan", ""); err != nil {
+		if err := t.check(ctx, "scan", ""); err != nil {
 			return Pair{}, false, err
 		}
 		stored, err := part.nextStored(ctx)
