@@ -94,30 +94,36 @@ func (k *keptScans) serves(r keyRange) bool {
 func (t *Txn) rescan(ctx context.Context, opts ScanOptions, k *keptScans, rest keyRange, yield func(Pair, error) bool) error {
 	for rest.start < rest.end {
 		r, kept := k.passed.first(rest, opts.Reverse)
-		opts.Start, opts.End = r.start, r.end
-		if r.end == noEnd {
-			opts.End = ""
-		}
-		cur, err := t.c.newCursor(&opts, t.readTime)
-		if err != nil {
-			t.failed = err
+		if more, err := t.walkPart(ctx, &opts, r, &scanPart{kept: k, local: kept}, yield); !more {
 			return err
 		}
-		part := scanPart{cursor: cur, kept: k, local: kept}
-		n, err := t.walk(ctx, &opts, &part, yield)
-		if err != nil || !cur.ended {
-			return err
-		}
-		if opts.Limit > 0 { // the cursor has ended before it
-			opts.Limit -= n
-		}
-		if opts.Reverse {
-			rest.end = r.start
-		} else {
-			rest.start = r.end
-		}
+		rest = rest.after(r, opts.Reverse)
 	}
 	return nil
+}
+
+// walkPart yields the pairs in one part of the range of a scan, and takes them off its limit. It
+// reports whether the scan goes on.
+func (t *Txn) walkPart(ctx context.Context, opts *ScanOptions, r keyRange, part *scanPart, yield func(Pair, error) bool) (more bool, err error) {
+	if part.cursor, err = t.c.newCursor(opts.within(r), t.readTime); err != nil {
+		t.failed = err
+		return false, err
+	}
+	n, err := t.walk(ctx, opts, part, yield)
+	if opts.Limit > 0 {
+		opts.Limit -= n
+	}
+	return err == nil && part.ended, err
+}
+
+// within returns the options for a part of their range.
+func (o *ScanOptions) within(r keyRange) *ScanOptions {
+	part := *o
+	part.Start, part.End = r.start, r.end
+	if r.end == noEnd {
+		part.End = ""
+	}
+	return &part
 }
 
 // scanPart is what one cursor does for a scan.
@@ -159,16 +165,21 @@ func (p *scanPart) keepRange() {
 	if p.kept == nil || p.local {
 		return
 	}
-	r := rangeOf(p.cursor)
-	p.kept.allowed.add(r)
+	p.kept.allowed.add(rangeOf(p.cursor))
+	p.kept.passed.add(p.passedRange())
+}
+
+// passedRange returns the part of its range that a cursor has passed.
+func (c *cursor) passedRange() keyRange {
+	r := rangeOf(c)
 	switch {
-	case p.ended:
-	case p.reverse:
-		r.start = p.last
+	case c.ended:
+	case c.reverse:
+		r.start = c.last
 	default:
-		r.end = p.last + "\x00"
+		r.end = c.last + "\x00"
 	}
-	p.kept.passed.add(r)
+	return r
 }
 
 // noEnd is above all keys and bounds.
@@ -182,6 +193,14 @@ func rangeOf(cur *cursor) keyRange {
 		return keyRange{cur.start, noEnd}
 	}
 	return keyRange{cur.start, cur.end}
+}
+
+// after returns what a scan of the range has left after its first part.
+func (r keyRange) after(part keyRange, reverse bool) keyRange {
+	if reverse {
+		return keyRange{r.start, part.start}
+	}
+	return keyRange{part.end, r.end}
 }
 
 // keyRanges are ranges in ascending order, with gaps between them.

@@ -75,6 +75,9 @@ func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield 
 	if kept.serves(rangeOf(cur)) {
 		return t.rescan(ctx, *opts, kept, rangeOf(cur), yield)
 	}
+	if t.contention.mustExtendFor(cur) {
+		return t.scanInParts(ctx, *opts, rangeOf(cur), yield)
+	}
 	cur.copies = copies
 	_, err = t.walk(ctx, opts, &scanPart{cursor: cur, kept: kept}, yield)
 	return err
