@@ -60,7 +60,7 @@ func (r *backupRun) follow(ctx context.Context) error {
 		return fmt.Errorf("the backup ends, because the cluster was founded again; what is saved stays usable: %w\n"+
 			"Hint: back up the new cluster into another directory", err)
 	default:
-		f.say(r.UpdateLogs())
+		f.say(f.finish(ctx))
 	}
 	return nil
 }

@@ -204,6 +204,7 @@ func awaitNode(signaled context.Context, node *server.Node, kept *keptSettings, 
 			}
 			systemd.NotifyStatus(status)
 		})
+		finishLogs(running, node, new(kept.server()), kept.log)
 		end()
 		node.Stop()
 	})()

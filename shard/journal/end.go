@@ -16,6 +16,8 @@ type End struct {
 	// are not found in a batch that begins amid a record.
 	Op       wire.Op
 	Proposed int64
+	// Closed means that the last valid batch is empty, as after [Journal.Close].
+	Closed bool
 	// Torn names the newest segment if that does not end with a valid batch. This is no damage
 	// while the segment is copied, or if it is a link.
 	Torn error
@@ -66,7 +68,7 @@ func (e *End) search(path string, number uint64) (torn error) {
 			torn = nil
 		}
 		if e.Position == 0 {
-			e.Position = h.Position + uint64(len(data))
+			e.Position, e.Closed = h.Position+uint64(len(data)), len(data) == 0
 		}
 		e.Op, e.Proposed = lastEntry(data)
 	}

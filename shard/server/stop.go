@@ -8,13 +8,18 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/wait"
+	"github.com/anodekv/anode/paxos"
 	"github.com/anodekv/anode/shard/replica"
+	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/metadata"
+	"github.com/anodekv/anode/txn/participant"
+	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// stopPoll is how often a node that waits to stop asks the others again.
-const stopPoll = 20 * time.Millisecond
+// stopPoll is how often a node that waits to stop asks the others again, and resolvedPoll how often
+// it asks its own replicas.
+const stopPoll, resolvedPoll = 20 * time.Millisecond, time.Millisecond
 
 // StopWait returns how long AwaitStop may wait for other nodes. It is 0 if the node has its data on
 // disk, because then a stop loses nothing.
@@ -58,6 +63,41 @@ func (n *Node) AwaitStop(ctx context.Context, report func(string)) {
 		n.cfg.Log.Error("the node stops, although a shard may lose its data: " + reported)
 	}
 }
+
+// AwaitResolved waits until the replicas of the node have passed a timestamp, and know the outcomes
+// of all transactions up to it. It leaves out replicas that take no part in their shards, or have
+// no slots.
+func (n *Node) AwaitResolved(ctx context.Context, timestamp time.Time) error {
+	at := txn.Timestamp(timestamp.UnixNano())
+	for _, s := range n.hosted.all() {
+		for {
+			// Without an answer the replica does not run, or the wait is over.
+			lacks, _ := ask(ctx, s, func(r *replica.Replica) bool {
+				return engineOf(r).State().Status == paxos.Normal && !resolved(engineOf(r).Participant(), at)
+			})
+			if !lacks || !wait.Sleep(ctx, resolvedPoll) {
+				break
+			}
+		}
+	}
+	return ctx.Err()
+}
+
+func resolved(state *participant.Reader, at txn.Timestamp) bool {
+	if len(state.Ownership().Slots) == 0 {
+		return true
+	}
+	if unproven := (participant.Locks{Reader: state}).Unproven(); state.Clock() < at || unproven != 0 && unproven <= at {
+		return false
+	}
+	return !slices.ContainsFunc(state.PreparedIn(slots.All()), func(id txn.ID) bool {
+		vote, _ := state.Find(id)
+		return vote.Time <= at
+	})
+}
+
+// Address returns where clients reach the node.
+func (n *Node) Address() string { return n.view().Bases[n.cfg.Name].String() }
 
 // stopTurn returns the place of the node among those that stop together. At first it comes from the
 // configuration, as in the last release. Once the layout has changed, the files may differ, and the

@@ -85,9 +85,9 @@ func (a *Archive) choose(at time.Time, then shifts) (txn.Timestamp, error) {
 	case end == 0:
 		return 0, fmt.Errorf("the backup is not complete yet: at no time has it all shards%w%w\n"+
 			"Hint: repeat the backups of all nodes", also(a.extents()), also(a.Damaged))
-	case at.IsZero() && (a.confirmed() || slices.ContainsFunc(a.replicas, endsUnusable)):
+	case at.IsZero() && (a.confirmed() && !a.stopped() || slices.ContainsFunc(a.replicas, endsUnusable)):
 		return txn.Timestamp(a.End().UnixNano()), a.cutShort(end)
-	case at.IsZero(): // the backup has failed, and the last no in its log can be hours old
+	case at.IsZero(): // no later timestamps show which of the last votes were a no
 		return end, a.cutShort(end)
 	}
 	t, err := a.commitTime(txn.Timestamp(at.UnixNano()), end, then)

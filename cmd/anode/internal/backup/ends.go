@@ -87,6 +87,15 @@ func (all journalEnds) hasLost(dir string) bool {
 	return slices.ContainsFunc(all, func(x *journalEnd) bool { return x.dir == dir && x.lost != 0 })
 }
 
+// stopped reports whether the backup of a shard ends with an orderly stop of its node.
+func (a *Archive) stopped() bool {
+	return slices.ContainsFunc(a.replicas, func(replicas []*replica) bool {
+		return len(replicas) > 0 && slices.ContainsFunc(a.ends, func(x *journalEnd) bool {
+			return x.Closed && x.dir == longest(replicas).dir
+		})
+	})
+}
+
 // compare finds out which journals of an archive are cut short. It returns warnings.
 func (all journalEnds) compare(a *Archive) (warnings []error) {
 	usable := byDir(a.replicas)
