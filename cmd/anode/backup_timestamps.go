@@ -14,7 +14,7 @@ const (
 	timestampEvery = 3 * time.Second
 	// idleTimestampEvery is the pause while the backup has all writes. Such a timestamp only shows
 	// that the backup works.
-	idleTimestampEvery = time.Minute
+	idleTimestampEvery = 2 * time.Minute
 )
 
 // timestamps decides when a backup writes the next timestamp.

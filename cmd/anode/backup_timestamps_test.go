@@ -7,8 +7,8 @@ import (
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
 )
 
-// In ten idle minutes a backup writes two timestamps, and then one each minute. A write gets two at
-// once, because only the second one shows that all logs have passed the first.
+// In ten idle minutes a backup writes two timestamps, and then one in two minutes. A write gets two
+// at once, because only the second one shows that all logs have passed the first.
 func TestAnIdleClusterGetsFewTimestamps(t *testing.T) {
 	var stamps timestamps
 	now := time.Unix(1e9, 0)
@@ -23,7 +23,7 @@ func TestAnIdleClusterGetsFewTimestamps(t *testing.T) {
 		}
 		return written
 	}
-	if n := count(10 * time.Minute); n != 11 {
+	if n := count(10 * time.Minute); n != 6 {
 		t.Errorf("%d timestamps in ten idle minutes", n)
 	}
 	report.Changed = now

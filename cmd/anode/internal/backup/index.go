@@ -3,12 +3,13 @@ package backup
 import (
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"hash/crc32"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 
-	"github.com/anodekv/anode/internal/fsync"
 	"github.com/anodekv/anode/internal/parse"
 )
 
@@ -42,13 +43,20 @@ func readIndex(dir string) (x index) {
 	return x
 }
 
+// write overwrites the file, because a new one would cost several blocks of metadata for each shard
+// and timestamp. The checksum shows a reader what is torn.
 func (x *index) write(dir string) error {
 	text, err := json.Marshal(x)
 	if err != nil {
 		return err
 	}
-	sum := binary.LittleEndian.AppendUint32(nil, crc32.ChecksumIEEE(text))
-	return fsync.File{Path: filepath.Join(dir, indexFile), Unsynced: true}.Replace(append(sum, text...))
+	f, err := os.OpenFile(filepath.Join(dir, indexFile), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	file := append(binary.LittleEndian.AppendUint32(nil, crc32.ChecksumIEEE(text)), text...)
+	_, err = f.Write(file)
+	return errors.Join(err, f.Truncate(int64(len(file))), f.Close())
 }
 
 // compare reports whether the index is still valid for some segments: the oldest may be gone, and

@@ -143,10 +143,13 @@ func onlyMovesClock(kind wire.Kind, message any) bool {
 		return m.Work.Empty()
 	case *twopc.Prepare:
 		return m.Work.Empty()
-	case *twopc.Commit, *twopc.Abort, *twopc.Advance, *txn.EndSession:
+	}
+	switch kind {
+	case wire.KindCommit, wire.KindAbort, wire.KindResolve, wire.KindSettle, wire.KindForget,
+		wire.KindOpenSession, wire.KindEndSession, wire.KindExpire, wire.KindAdvance, wire.KindCollect:
 		return true
 	}
-	return kind == wire.KindOpenSession || kind == wire.KindForget || kind == wire.KindCollect
+	return false
 }
 
 // decode returns the message of a command, or nil if it is invalid or of no interest.
