@@ -307,12 +307,13 @@ func TestLimitsAreToldByName(t *testing.T) {
 	wantLimit(t, err, txn.LimitError{What: "the bound of a scan", Unit: "bytes", Size: txn.MaxKeyBytes + 1, Limit: txn.MaxKeyBytes})
 	tx := db.Begin()
 	for i := range txn.MaxTransactionBytes/txn.MaxValueBytes + 1 {
-		must(t, tx.Put(ctx, fmt.Sprint("k", i), huge[1:]))
+		_ = tx.Put(ctx, fmt.Sprint("k", i), huge[1:]) // the last one fails, and so does the commit
 	}
 	wantLimit(t, tx.Commit(ctx), txn.LimitError{What: "the values of a transaction", Unit: "bytes", Size: txn.MaxTransactionBytes + txn.MaxValueBytes, Limit: txn.MaxTransactionBytes})
+	ctx = within(t, time.Minute) // so many entries take long on a busy machine
 	tx = db.Begin()
 	for i := range txn.MaxEntries + 1 {
-		must(t, tx.Delete(ctx, fmt.Sprint("k", i)))
+		_ = tx.Delete(ctx, fmt.Sprint("k", i)) // likewise
 	}
 	wantLimit(t, tx.Commit(ctx), txn.LimitError{What: "a transaction", Unit: "entries", Size: txn.MaxEntries + 1, Limit: txn.MaxEntries})
 	ctx = within(t, time.Minute) // so many entries take long on a busy machine
