@@ -114,6 +114,7 @@ func restartBackedUp(t *testing.T, f *fleet) {
 	f.running["n1"] = serve(t, filepath.Join(f.dir, "n1.yaml"), "--address", f.server)
 	f.healthy(1, 1)
 	changed := time.Now()
+	f.want(0, "", "put restarted yes") // the backup of an idle cluster advances rarely
 	await(t, "the metric shows a time after the restart", func() bool {
 		since := time.Since(changed)
 		answer, err := http.Get("http://" + f.admin(11) + "/metrics")
@@ -123,6 +124,6 @@ func restartBackedUp(t *testing.T, f *fleet) {
 		_, rest, _ := strings.Cut(string(text), `",mode="follow"}`) // of anode_backup_age_seconds
 		var age float64
 		_, err = fmt.Sscan(rest, &age)
-		return err == nil && age+1 < since.Seconds()
+		return err == nil && age < since.Seconds()
 	})
 }

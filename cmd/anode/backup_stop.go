@@ -63,7 +63,7 @@ func writeLastTimestamps(ctx context.Context, node *server.Node, keys wire.Keys)
 		return err
 	}
 	defer db.Close()
-	// A journal shows only by later entries that the first one is chosen, and the outcomes before it.
+	// Only the second one lets a journal show that the first one and earlier outcomes are chosen.
 	for range 2 {
 		s, err := db.Snapshot(private.Brief(ctx))
 		if err != nil {

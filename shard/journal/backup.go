@@ -31,8 +31,8 @@ type Backup struct {
 	last segmentID
 	// copied says how far the segments are copied that cannot be linked.
 	copied map[uint64]place
-	// tail says where the tail ends, or is zero. logged is when the node has logged its last record.
-	// See backup_tail.go.
+	// tail says where the tail ends, or is zero; see backup_tail.go. logged is when the node has
+	// logged the last record.
 	tail   tailEnd
 	logged time.Time
 	// newest is the newest checkpoint at the last update, or 0. updated says that there was an

@@ -84,7 +84,7 @@ func (all repairs) step(run context.Context, n *Node) (ended []topology.ID, wait
 		case s.damage.Load() != nil:
 			r.report(n, s, admin.Failure, "the replica's data in memory is damaged, and is loaded again from the disk or from the other members. "+
 				"If this lasts, no good copy is in reach: start the other members, or save the data with `anode dump`")
-			if !r.stepAside(run, s, n.stopTurn()) {
+			if !r.stepAside(run, s, stopTurn(n.view(), n.cfg.Name)) {
 				waits = true
 				break
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/shard/gossip"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/metadata"
@@ -43,9 +44,10 @@ func (n *Node) AwaitStop(ctx context.Context, report func(string)) {
 	defer cancel()
 	reported := ""
 	for began := time.Now(); ctx.Err() == nil; {
-		missing := n.missing(ctx, false)
+		turn := stopTurn(n.view(), n.cfg.Name)
+		missing := n.hosted.missing(ctx, turn, false)
 		if missing == "" {
-			missing = n.missing(ctx, true) // decide, unless a shard has lost another member in the meantime
+			missing = n.hosted.missing(ctx, turn, true) // decide, unless a shard has lost another member in the meantime
 		}
 		if ctx.Err() == nil && missing == "" {
 			return
@@ -99,23 +101,21 @@ func resolved(state *participant.Reader, at txn.Timestamp) bool {
 // Address returns where clients reach the node.
 func (n *Node) Address() string { return n.view().Bases[n.cfg.Name].String() }
 
-// stopTurn returns the place of the node among those that stop together. At first it comes from the
+// stopTurn returns the place of a node among those that stop together. At first it comes from the
 // configuration, as in the last release. Once the layout has changed, the files may differ, and the
 // names decide.
-func (n *Node) stopTurn() uint32 {
-	v := n.view()
+func stopTurn(v *gossip.View, name string) uint32 {
 	if v.Metadata.Resharded() || slices.ContainsFunc(v.Metadata.Shards, func(s metadata.Shard) bool { return s.Epoch.Configuration() > 0 }) {
-		return uint32(slices.IndexFunc(v.Metadata.Nodes, func(other metadata.Node) bool { return other.Name == n.cfg.Name })) + 1
+		return uint32(slices.IndexFunc(v.Metadata.Nodes, func(other metadata.Node) bool { return other.Name == name })) + 1
 	}
-	return uint32(slices.IndexFunc(v.Topology.Nodes, func(other topology.Node) bool { return other.Name == n.cfg.Name })) + 1
+	return uint32(slices.IndexFunc(v.Topology.Nodes, func(other topology.Node) bool { return other.Name == name })) + 1
 }
 
 // missing asks the replicas whether they may stop, and returns the nodes that must be back first.
 // It is empty if all may stop.
-func (n *Node) missing(ctx context.Context, decided bool) string {
-	turn := n.stopTurn()
+func (h *hostedSet) missing(ctx context.Context, turn uint32, decided bool) string {
 	byNodes := map[string][]string{} // shards, by the nodes that they lack
-	for _, s := range n.hosted.all() {
+	for _, s := range h.all() {
 		// Without an answer the replica does not run and has nothing to lose, or the wait is over.
 		names, _ := ask(ctx, s, func(r *replica.Replica) (names []string) {
 			if members := engineOf(r).Membership().Names; members != nil && !r.Left() && !s.odd.set.Load() {
