@@ -34,7 +34,8 @@
 // A segment counts up to the position where the next one begins. This is how a process drops a torn
 // tail, and how it retries a failed write: it begins a new segment at an earlier position. No batch
 // is ever written again in the same segment, because after a failed sync the system may regard data
-// as written that is not. Every process begins a new segment, too.
+// as written that is not. Every process begins a new segment, too. A file grows in steps that
+// double, and not ahead of its records during a start or a stop.
 //
 // # The node log
 //
@@ -45,22 +46,24 @@
 //
 //   - The log reuses its files in laps, and never drops what no segment has (nodelog_lap.go).
 //   - A marker says that a journal needs the log (marker.go).
-//   - A start moves the pieces into the segments before it opens a journal (drain.go). Each piece
-//     says how far its stream was durable, so the start notices a journal that ends too early.
+//   - A start moves the pieces into the segments before it opens a journal (drain.go), also in the
+//     place of damaged batches (merge.go). Each piece says how far its stream was durable, so the
+//     start notices a journal that ends too early. It keeps the files that it cannot use (unused.go).
 //   - After a failed write, the journals write their segments at once, until the log has begun new
 //     files (nodelog_repair.go).
 //
 // The log is damaged if a valid batch follows an invalid one, or if it has less than its manifest
 // says. That may have taken a piece of any journal. So a journal is incomplete unless it has a
-// piece behind the last damage, and gets all that this piece reports as durable.
+// piece behind the last damage, and gets all that this piece reports as durable. Each write has an
+// empty piece for the journals that are idle (nodelog_roll.go).
 //
 // # Checkpoints
 //
 // A checkpoint is a file with the state after some op. The records behind it restate the view and
 // the rest of the log, so that the checkpoint and the stream from there on are complete. The last
 // two checkpoints are kept, and the stream since the older one. Older segments are reused, or
-// removed after the state has shrunk (trim.go). After files were lost, the next checkpoint is the
-// only one.
+// removed after the state has shrunk (trim.go). After files were lost, and on a disk that is short
+// of space (shed.go), the next checkpoint is the only one.
 //
 // # Restart
 //
@@ -70,7 +73,8 @@
 //   - If there is one, the damage is corruption. Records are missing that the replica may have
 //     acknowledged, so its state is incomplete.
 //   - If there is none, it is a torn tail, which never counted as on disk. After a crash, later
-//     damage to the last write looks the same, unless the file has become shorter.
+//     damage to the last write looks the same, unless the file has become shorter. So the start
+//     reports the bytes that it discards.
 //
 // The state is also incomplete if the files have less than the manifest says (manifest.go).
 //

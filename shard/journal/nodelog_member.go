@@ -9,8 +9,9 @@ import (
 )
 
 // memberBytes is the amount of waiting records from which a member writes its segments. It writes
-// fewer only when it is asked to: by a lap or a failure of the log, a checkpoint, a reader of the
-// archive, or its own end. So an entry that only moves an idle shard's clock costs no write there.
+// fewer only when it is asked to: by its owner, a lap or a failure of the log, a checkpoint, a
+// reader of the archive, or its own end. So an entry that only moves an idle shard's clock costs no
+// write there.
 const memberBytes = maxBatch
 
 // member is a journal whose newest records are durable in a node log.

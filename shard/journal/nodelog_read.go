@@ -2,13 +2,11 @@ package journal
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 )
 
 // Logged is what a node log has of each journal.
@@ -135,16 +133,4 @@ func (l *Logged) addGap() {
 	for _, s := range l.streams {
 		s.unsure = true
 	}
-}
-
-// after returns the stream from a position on, as far as the pieces have it without a gap.
-func (s *loggedStream) after(position uint64) (data []byte) {
-	// The copies at the beginning of a lap begin before the pieces in front of them.
-	slices.SortStableFunc(s.pieces, func(a, b piece) int { return cmp.Compare(a.from, b.from) })
-	for _, p := range s.pieces {
-		if p.from <= position && position < p.end() {
-			data, position = append(data, p.data[position-p.from:]...), p.end()
-		}
-	}
-	return data
 }

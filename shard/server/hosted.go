@@ -40,6 +40,7 @@ type hosted struct {
 	checkpointing atomic.Bool
 	leftovers     leftovers
 	space         replicaSpace
+	secondCopy    secondCopy
 	// recovered: the replica has taken part with a complete journal since it started.
 	recovered atomic.Bool
 	// offload is nil if the replica has none. Then noOffload says why, if it should have one.
