@@ -65,7 +65,11 @@ func (d *Dump) ToFile(ctx context.Context, path string) (s Summary, err error) {
 	}
 	// Some directories cannot be synced: those that the user may not read, and those of some
 	// network file systems.
-	err = fsync.Dir(filepath.Dir(path))
+	dir, err := os.Open(filepath.Dir(path))
+	if err == nil {
+		defer dir.Close()
+		err = fsync.Name(dir, filepath.Base(path))
+	}
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
 		return s, nil
 	}
