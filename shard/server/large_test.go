@@ -119,8 +119,8 @@ func tooLarge(ctx context.Context, t *testing.T, db *client.Client) {
 			t.Fatal(err)
 		}
 	}
-	if err := tx.Put(ctx, "above", []byte("1")); err != nil {
-		t.Fatal(err)
+	if err := tx.Put(ctx, "above", []byte("1")); !errors.Is(err, client.ErrTooLarge) {
+		t.Errorf("the write that passes the limit: %v", err)
 	}
 	err := tx.Commit(ctx)
 	var limit *txn.LimitError
