@@ -136,6 +136,7 @@ func (c *cluster) inspect(s *hosted) {
 		c.compareStates(s, now.Applied)
 	}
 	c.countSituations(s, &now)
+	s.countSpace(&now)
 	c.checkReads(s, &now)
 	c.checkSweeps(s)
 	c.versions.checkStore(s)

@@ -47,7 +47,7 @@ func (c *Cut) spares(name string, met int) bool {
 
 // FaultKinds lists the names of all faults; the faults of swarms are last.
 func FaultKinds() []string {
-	names := []string{longSilence}
+	names := []string{longSilence, shortDisk.name}
 	for _, f := range slices.Concat(faults, journalFaults, earlyFaults, planFaults, machineFaults, slotFaults, swarmFaults) {
 		names = append(names, f.name)
 	}

@@ -27,7 +27,8 @@
 // client with many callers, distant zones, or a rise of the feature level. Some runs have good
 // clocks, and check the promises that need them (synchronized.go).
 //
-// Half of the seeds from 1000 on also check the versions of keys (versions.go).
+// Half of the seeds from 1000 on also check the versions of keys (versions.go). Half of those
+// with journals have disks that are short of space (space.go).
 //
 // Most runs with the model also have clients that repeat their reads, so that these hit
 // (readers.go). Between any two steps of a leader, the program may run, and cache.go compares each

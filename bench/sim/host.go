@@ -59,6 +59,8 @@ type host struct {
 	down     bool
 	paused   bool
 	kernel   *kernel // nil without offloads
+	// shortage is what its disk reports while it is short of space, and zero otherwise.
+	shortage paxos.Space
 	// commitsByLog: its leaders do not reply early, see [Plan].
 	commitsByLog bool
 	// setting is that of its process, or of the next one if it is down. users has the records that
@@ -158,7 +160,7 @@ func (s *hosted) boot() {
 		}
 	}
 	if s.c.plan.Journal {
-		cfg.Journal = &s.journal
+		cfg.Journal, cfg.ShortOfSpace = &s.journal, s.host.short
 		if !s.c.plan.AwaitSync {
 			cfg.PinDir, cfg.LossWindow = "pinned", s.c.plan.lossWindow()
 		}
@@ -226,6 +228,9 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 		s.countRecoveries()
 	}
 	s.engine = engine.Resume(core, state, leading)
+	if s.c.plan.Space {
+		s.engine.SetSpace(s.host.space)
+	}
 	s.checked, s.seen = 0, replica.State{}
 	if status := core.State().Status; status == paxos.Normal || status == paxos.Changing {
 		s.seen.Status = status // it continues from its saved log

@@ -41,7 +41,11 @@ type lasting struct {
 
 // runLasting runs a seed with a lasting fault, with a [bystander], or with a [shardOutage].
 func runLasting(seed int64) (Report, error) {
-	i := int(uint64(seed) % uint64(len(shardFaults)+len(lastingFaults)+len(troubles)))
+	turns := len(shardFaults) + len(lastingFaults) + len(troubles)
+	if seed >= firstSpaceSeed && seed%int64(turns+1) == int64(turns) {
+		return newLasting(seed, lastingShortage).run()
+	}
+	i := int(uint64(seed) % uint64(turns))
 	if i < len(shardFaults) {
 		return newShardOutage(seed, shardFaults[i]).run()
 	}
@@ -73,6 +77,7 @@ func newLasting(seed int64, fault lastingFault) *lasting {
 		p.drawReaders(seed)
 		p.drawSettings(seed, Mode{Lasting: true})
 		p.Journal, p.Large, p.Crowd, p.Keep = p.Journal || l.fault.ofDisk, false, 0, 0
+		p.Space = l.fault.ofSpace
 	})
 	net := l.c.net
 	net.loss, net.late, net.base, net.jitter = 0, 0, net.base+200*wire.Microsecond, net.jitter/20
@@ -130,6 +135,8 @@ func (l *lasting) writeSteadily(g wire.ShardID) {
 			}
 			if c.Put(ctx, key) {
 				l.puts[g]++
+			} else if l.fault.ofSpace {
+				l.w.fail("a put to %v fails, and only one disk is short of space", g)
 			}
 			c.pause(began.Add(l.pace).Sub(l.w.now))
 		}

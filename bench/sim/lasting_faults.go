@@ -8,6 +8,8 @@ type lastingFault struct {
 	inject func(*lasting)
 	// ofDisk faults need journals. With blameless ones, no leader is worse than its followers.
 	ofDisk, blameless bool
+	// ofSpace faults need disks that report their room, and must fail no put.
+	ofSpace bool
 }
 
 // The seeds take these in turn.
@@ -40,6 +42,11 @@ var lastingFaults = []lastingFault{
 		}
 	}},
 }
+
+// lastingShortage has a turn only from firstSpaceSeed on.
+var lastingShortage = lastingFault{name: "lasting short disk", ofDisk: true, ofSpace: true, inject: func(l *lasting) {
+	l.victim.shortage = drawShortage(l.w.rand)
+}}
 
 func anybody(int) bool                    { return true }
 func only(host int) func(int) bool        { return func(h int) bool { return h == host } }

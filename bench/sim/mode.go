@@ -60,6 +60,7 @@ func (m Mode) plan(seed int64, p *Plan) {
 	if m.Moves {
 		p.drawMoves(seed, m)
 	}
+	p.drawSpace(seed)
 }
 
 // Situations lists the situations that the runs must reach.

@@ -14,6 +14,8 @@ type nemesis struct {
 	cut     Cut
 	gap     wire.Duration // added to the time between two faults
 	deposal *deposal      // in progress, or nil
+	// staysShort is the host whose disk stays short of space after the repair, or nil.
+	staysShort *host
 }
 
 // longestFault is the time after which a fault is repaired at the latest.
@@ -151,11 +153,12 @@ func (n *nemesis) clockJump() func() {
 	return func() {}
 }
 
-// heal repairs all faults and injects no more.
+// heal injects no more faults, and repairs all but one short disk, see [simulation.endShortage].
 func (n *nemesis) heal() {
 	n.over = true
 	n.c.net.heal()
 	n.c.net.loss, n.c.net.duplicate, n.c.net.late = 0, 0, 0
+	n.leaveOneShort()
 	for _, h := range n.c.hosts {
 		for _, s := range h.hosted {
 			s.journal.hangs = false

@@ -27,6 +27,8 @@ type Plan struct {
 	// Journal says that the replicas keep their log when they are killed. With AwaitSync, entries
 	// count only when they are on disk, and killed hosts lose what is not.
 	Journal, AwaitSync bool
+	// Space says that disks report their room, and are sometimes short of it.
+	Space bool
 	// Early says that leaders reply early to proposals.
 	Early bool
 	// Large says that some values have up to 40 kB. With OlderLevel, the replicas do not know the

@@ -107,6 +107,7 @@ func (p *powerLoss) begin() error {
 		return p.failed("the groups do not begin to serve: " + p.unrest())
 	}
 	p.first = slices.Clone(p.c.epochs)
+	p.nemesis.startShortages()
 	return nil
 }
 
@@ -183,6 +184,7 @@ func (p *powerLoss) end() error {
 	}
 	p.work(busyFor / 2)
 	p.healed, p.stopping = true, true
+	p.endShortage()
 	p.c.expectNonePrepared()
 	if !p.await(p.healing(), p.quiet) {
 		return p.failed("no rest: " + p.unrest())

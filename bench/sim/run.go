@@ -204,6 +204,7 @@ func (s *simulation) startLoad() {
 	s.startCrowd()
 	s.startReaders()
 	s.nemesis.start()
+	s.nemesis.startShortages()
 	if s.plan().Changes {
 		s.nemesis.startChanges()
 	}
@@ -217,6 +218,7 @@ func (s *simulation) repair() bool {
 	s.nemesis.heal()
 	s.c.calmKernels()
 	s.healed, s.stopping = true, true
+	s.endShortage()
 	s.c.expectNonePrepared()
 	return s.w.run(s.w.now.Add(s.healing()), s.quiet)
 }

@@ -32,6 +32,8 @@ clients are the real SDK. The same seed gives the same run.
 The output lists how often rare situations have occurred. The command fails if one is missing
 although the number of seeds should be sufficient: 300 for most, 10,000 for the rarest.
 
+From seed 1000 on, some runs also have disks that are short of space.
+
 In all kinds of runs, the seeds from 9200000 to 9299999 also draw the settings of the nodes from the
 ranges that 'anode config check' accepts, often from their ends. They need not reach any situation.
 
