@@ -55,11 +55,12 @@ func (c *Core) rescue() {
 }
 
 // guestsHaveNoMore returns an error if a node that is no member may have a better copy than all
-// members. One that is to become a member may have entered the next configuration.
+// members. One that is to become a member may have entered the next configuration. A node copies
+// one shard at a time, so it can run and still have no replica of this shard that could answer.
 func (c *Core) guestsHaveNoMore() error {
 	for _, name := range c.conf.joining() {
 		if c.guests.recent(c.now, name) == nil {
-			return fmt.Errorf("%w: node %s is to become a member, may have the data, and does not answer; start it, or cancel the plan if its disk is lost", ErrNotLost, name)
+			return fmt.Errorf("%w: node %s is to become a member, may have the data, and has not told what it has of this shard; if it runs, it may be copying another shard, so try again later; otherwise start it, or cancel the plan if its disk is lost", ErrNotLost, name)
 		}
 	}
 	if k := c.guestWithMore(); k != nil {
