@@ -52,7 +52,8 @@ func (c *Core) Ready() Ready {
 	out := c.out
 	_, unclaimed := c.reorder.find(c.lastNormal, c.log.last()+1) // the next claim may succeed
 	steady := out.routine() && c.inNormalOperation() && !unclaimed &&
-		(c.agenda.logOnly || !c.pause.active() && c.lead.sealed == nil && !c.conf.changes(c.isLeader) && !c.fitness.Ails())
+		(c.agenda.logOnly || !c.pause.active() && c.lead.sealed == nil && !c.conf.changes(c.isLeader) &&
+			!c.fitness.Ails() && (!c.leads() || !c.space.short(c.now))) // any message can show a successor
 	c.agenda = agenda{steady: steady, done: steady || out.Empty(), until: c.delayedUntil()}
 	out.Steady = steady
 	if c.cfg.Timing.Lease > 0 && c.serving() {

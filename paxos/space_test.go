@@ -174,6 +174,18 @@ var spaceStories = map[string]func(*testing.T) string{
 		g.passAll(300 * wire.Millisecond)
 		return g.ledBy(1, 1)
 	},
+	"short-leader-steady": func(t *testing.T) string {
+		g := spacedGroup(t, plenty, plenty, plenty)
+		g.lose = func(p packet) bool { return p.frame.Sender == 2 }
+		g.passAll(wire.Second)
+		g.setSpace(full)
+		// An acknowledgement is the first sign that a majority has room without the leader.
+		g.lose = func(p packet) bool { return (p.frame.Sender == 2) != (p.frame.Kind == wire.KindAccepted) }
+		g.mustChoose(t, "a delete")
+		g.lose = nil
+		g.passAll(300 * wire.Millisecond)
+		return firstOf(g.holding(), g.ledBy(1, 1))
+	},
 	"short-member-preferred": func(*testing.T) string {
 		g := threeNamed()
 		g.setSpace(plenty, plenty, full)
