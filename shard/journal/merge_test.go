@@ -27,6 +27,7 @@ var mergeStories = map[string]func(testing.TB) string{
 	"unused-files-removed":    keepUnused,
 	"unused-log-removed":      keepUnused,
 	"idle-shards-tainted":     damageBusyShard,
+	"log-file-dropped":        damageFirstWrite,
 	"torn-write-unreported":   damageLastWrite,
 	"stale-log-outranks-stop": copyTwice,
 	"start-takes-space":       startOften,
@@ -194,8 +195,8 @@ func has(t testing.TB, dir string, data []byte) (found bool) {
 	return found
 }
 
-// A damaged large record hides later ones, of which some are only in a segment, and some only in the
-// log. Starts keep both until they are removed on purpose.
+// A damaged large record hides later ones, of which some are only in a segment, and some only in
+// the log. Starts keep both until they are removed on purpose.
 func keepUnused(t testing.TB) string {
 	n := newSimNode(t, 0, 1)
 	s := n.shards[0]
@@ -239,6 +240,19 @@ func damageBusyShard(t testing.TB) string {
 	n.put(100, 0)
 	n.kill()
 	flipByte(t, n.logFiles()[0], damaged+summed)
+	return n.restart()
+}
+
+// The first write of a file of the log has no records. Later ones have their only copies.
+func damageFirstWrite(t testing.TB) string {
+	n := newSimNode(t, 0, 2)
+	for _, s := range n.shards {
+		succeed(t, s.writeSegments())
+	}
+	n.log.trim()
+	n.put(100, 0, 1)
+	n.kill()
+	flipByte(t, n.logFiles()[0], summed)
 	return n.restart()
 }
 

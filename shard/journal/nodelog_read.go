@@ -48,7 +48,7 @@ func ReadNodeLog(dataDir string) (logged *Logged, err error) {
 }
 
 func (l *Logged) read(dir string) error {
-	d, err := readSegments(dir, Owner{})
+	d, err := (&disk{dir: dir, scanner: newScanner()}).addSegments(Owner{}, (*disk).firstValid)
 	if err != nil {
 		return err
 	}
@@ -65,6 +65,28 @@ func (l *Logged) read(dir string) error {
 	}
 	l.damage = d.torn
 	return nil
+}
+
+// firstValid is [disk.first] with any later batch in the place of a damaged one. So that damage
+// does not take the whole file.
+func (d *disk) firstValid(number uint64) (header, error) {
+	f, err := os.Open(numbered(d.dir, segmentPrefix, number))
+	if err != nil {
+		return header{}, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return header{}, err
+	}
+	d.scanner.reset(f)
+	first, _, damage := d.scanner.batch(0)
+	for offset := int64(block); errors.Is(damage, errDamaged) && offset < info.Size(); offset += block {
+		if h, _, err := d.scanner.batch(offset); err == nil && h.Segment == number {
+			return h, nil
+		}
+	}
+	return first, damage
 }
 
 func (l *Logged) readSegment(d *disk, s segment) error {
