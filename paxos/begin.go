@@ -58,7 +58,7 @@ func (c *Core) begin(group Formation, why origin) {
 	}
 	c.loss.start(c.now.Add(c.cfg.Timing.Election))
 	if why == lostDisk {
-		c.salvageOrphan()
+		orphanage{c}.salvageOrphan()
 		c.startPoll()
 		return
 	}

@@ -124,7 +124,7 @@ func New(cfg Config, promise Promise, now Time) (*Core, error) {
 		c.bootLearner()
 	case !c.adaptSaved():
 		c.blankStart.resume(c, promise.BlankIn)
-		c.keepOrphan()
+		orphanage{c}.keepOrphan()
 		c.boot()
 		c.keepCopy()
 	}

@@ -135,7 +135,7 @@ func (c *Core) askWriters(before Op) {
 	l := &c.lead
 	hb := Heartbeat{Nonce: l.nonce, Start: c.start, Vector: c.vector, Write: l.disks.asked,
 		Patience: c.presence.strain.patience.extra, Findings: c.fitness.Findings()}
-	c.tellSpace(&hb)
+	c.Disks().tellSpace(&hb)
 	body := heartbeatBody.Append(nil, &hb)
 	writers := c.members.bestFollowers(func(a, b ReplicaID) bool { return c.followers.onDisk(a) > c.followers.onDisk(b) })
 	if c.heldOnDisk() < before {

@@ -156,7 +156,7 @@ func (c *Core) joinServed(a *formAnswer) {
 	group := a.Formation
 	group.DiskID, group.Layout = c.formation.DiskID, c.cfg.Layout
 	switch {
-	case c.dropsKeptLog(group.Epoch), c.dropsOrphan(group.Epoch):
+	case c.dropsKeptLog(group.Epoch), (orphanage{c}).dropsOrphan(group.Epoch):
 	case c.HoldsCopy() && group.Source.Replica == c.cfg.Self && !c.copies().canMerge(&c.formation.Source):
 		// It has restarted, and asks again.
 	case group.bootstrapNode(c.cfg.Self, group.DiskID):

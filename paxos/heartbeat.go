@@ -142,7 +142,7 @@ func (c *Core) sendHeartbeat() {
 	hb.Patience = c.presence.strain.patience.extra
 	hb.Odd = c.followers.odd()
 	hb.Findings = c.fitness.Findings()
-	c.tellSpace(&hb)
+	c.Disks().tellSpace(&hb)
 	c.fitness.Sent(c.now, l.nonce)
 	if hb.Patience > 0 {
 		c.fitness.Busy(c.now)
@@ -158,7 +158,7 @@ func (c *Core) stepHeartbeat(m *Message, hb *Heartbeat) {
 	if m.View < c.promised && c.status != Recovering {
 		c.sendAnswer(m.Sender, 0) // tell an old leader that it was replaced
 	}
-	c.learnSpace(m, hb)
+	c.Disks().learnSpace(m, hb)
 	if c.joinOffered(m, hb.Start) || !c.fromLeader(m) {
 		return
 	}

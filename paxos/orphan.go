@@ -8,8 +8,11 @@ package paxos
 //     cold start goes on from it.
 //   - If the replica finds others that have served, it recovers as with an incomplete journal.
 
+// orphanage is a core that may have an orphan.
+type orphanage struct{ *Core }
+
 // keepOrphan carries the saved state if the promise says nothing of it.
-func (c *Core) keepOrphan() {
+func (c orphanage) keepOrphan() {
 	s := c.cfg.Saved
 	if s == nil || c.formation.Stage != Unformed || c.recovery.hasLog() || s.View.Epoch().Generation() < c.generation() {
 		return
@@ -22,14 +25,14 @@ func (c *Core) keepOrphan() {
 }
 
 // orphan returns the epoch of the carried copy, if no decision has given that epoch up.
-func (c *Core) orphan() (Epoch, bool) {
+func (c orphanage) orphan() (Epoch, bool) {
 	e := c.carried.describe().View.Epoch()
 	return e, c.HoldsCopy() && e.Generation() >= c.formation.LossEpoch.Generation()
 }
 
 // dropsOrphan ends this core if its orphan is of no use in the epoch of a group that serves. The
 // next core starts without it, and the journal stays until that one has recovered.
-func (c *Core) dropsOrphan(serving Epoch) bool {
+func (c orphanage) dropsOrphan(serving Epoch) bool {
 	if e, ok := c.orphan(); !ok || e == serving {
 		return false
 	}
@@ -38,7 +41,7 @@ func (c *Core) dropsOrphan(serving Epoch) bool {
 }
 
 // salvageOrphan makes the orphan the log of a replica that has begun to recover.
-func (c *Core) salvageOrphan() {
+func (c orphanage) salvageOrphan() {
 	if _, ok := c.orphan(); !ok {
 		return
 	}
@@ -47,4 +50,12 @@ func (c *Core) salvageOrphan() {
 	c.lastNormal, c.promised = held.View, max(c.promised, held.View)
 	c.journal.recordState(held.Chosen, Continued)
 	c.recovery.salvage(&SavedState{Damaged: true})
+}
+
+// past adds what an orphan shows to [Config.Past].
+func (c orphanage) past() Past {
+	if e, ok := c.orphan(); ok {
+		return Past{Served: true, Epoch: max(e, c.cfg.Past.Epoch)}
+	}
+	return c.cfg.Past
 }

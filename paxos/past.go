@@ -30,19 +30,11 @@ func (c *Core) SetPast(p Past) {
 	}
 }
 
-// past adds what an orphan shows to [Config.Past].
-func (c *Core) past() Past {
-	if e, ok := c.orphan(); ok {
-		return Past{Served: true, Epoch: max(e, c.cfg.Past.Epoch)}
-	}
-	return c.cfg.Past
-}
-
 // barred reports whether this replica must not form the group, because that would give up a
 // generation without a decision. A replica that is Formed began its attempt before the group
 // served, so the attempt is the one that the past tells of.
 func (c *Core) barred() bool {
-	past := c.past()
+	past := orphanage{c}.past()
 	served := past.Served || c.formation.Epoch.Configuration() > 0
 	return served && c.formation.Stage == Unformed && c.formation.LossEpoch <= past.Epoch
 }
@@ -50,7 +42,7 @@ func (c *Core) barred() bool {
 // nextEpoch returns the epoch in which the group begins again: one above all that it is known to
 // have had. It returns false if there is none.
 func (c *Core) nextEpoch() (Epoch, bool) {
-	last := max(c.formation.Epoch, c.past().Epoch)
+	last := max(c.formation.Epoch, orphanage{c}.past().Epoch)
 	if g := last.Generation(); c.barred() && g < wire.LastGeneration-generationJump {
 		return (g + generationJump).Epoch() | Epoch(last.Configuration()), true
 	}

@@ -72,7 +72,7 @@ func (c *Core) leadChange() {
 	}
 	fitter, degraded := c.fitness.Successor(c.now, func(r ReplicaID) bool { return c.present(r) && c.presence.behindSince[r] == 0 })
 	degraded = degraded && !c.lead.resting.Has(fitter)
-	roomier, short := c.roomier()
+	roomier, short := c.Disks().roomier()
 	switch {
 	case c.lead.sealed != nil && c.leads() && !c.lead.silent:
 		c.leadSealed(c.lead.sealed)
@@ -100,7 +100,7 @@ func (c *Core) leadChange() {
 	if preferred != nil && !d.Urgent && c.fitness.Avoids(c.conf.numberOf(preferred[0])) {
 		preferred = nil
 	}
-	if preferred != nil && c.short().Has(c.conf.numberOf(preferred[0])) { // it would not stay
+	if preferred != nil && c.Disks().short().Has(c.conf.numberOf(preferred[0])) { // it would not stay
 		preferred = nil
 	}
 	if !c.conf.isStep(next) {

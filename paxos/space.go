@@ -15,7 +15,7 @@ import (
 //     room rests: it stores no entries, and copies no log. It still votes. To the protocol that is
 //     only a loss of messages, so no safety property depends on this file.
 //   - A leader without room transfers the leadership if a majority has room without it.
-//   - Otherwise its owner admits only what frees space, see [Core.DiskRoom]. Members that are not
+//   - Otherwise its owner admits only what frees space, see [Disks.Room]. Members that are not
 //     spared store that in their reserve.
 
 // Space is what a replica's disk has left, in bytes. The zero Space is no limit.
@@ -25,7 +25,8 @@ type Space struct {
 	// Later is what Room will be after the checkpoints that are due.
 	Later int64
 	// Free includes the reserve. Grace is the part of the reserve that a replica uses before it
-	// rests. So if all disks fill up together, the writes end first, and all members get the deletes.
+	// rests. So if all disks fill up together, the writes end first, and all members get the
+	// deletes.
 	Free, Grace int64
 }
 
@@ -103,16 +104,22 @@ func (s *ownSpace) report(now Time) (room, later int64) {
 	return s.Room, max(s.Later, s.Room)
 }
 
+// Disks is a core's view of the space on the disks of its group.
+type Disks struct{ *Core }
+
+// Disks returns that view.
+func (c *Core) Disks() Disks { return Disks{c} }
+
 // SetSpace sets what this replica's disk has left.
-func (c *Core) SetSpace(s Space) { c.space.Space = s }
+func (c Disks) SetSpace(s Space) { c.space.Space = s }
 
 // WantRoom says that the owner of a leader has a command of so many bytes, for which the room of
-// [Core.DiskRoom] does not suffice. If only this replica lacks it, it transfers the leadership.
-func (c *Core) WantRoom(bytes int64) { c.space.want(c.now, bytes, &c.cfg.Timing) }
+// [Disks.Room] does not suffice. If only this replica lacks it, it transfers the leadership.
+func (c Disks) WantRoom(bytes int64) { c.space.want(c.now, bytes, &c.cfg.Timing) }
 
-// DiskRoom returns how many bytes this leader and a majority can store, and how many a majority can
+// Room returns how many bytes this leader and a majority can store, and how many a majority can
 // store after its checkpoints. of is the member with the least room.
-func (c *Core) DiskRoom() (room, later int64, of ReplicaID) {
+func (c Disks) Room() (room, later int64, of ReplicaID) {
 	room, later, of = math.MaxInt64, math.MaxInt64, c.cfg.Self
 	if c.space.limited() {
 		room, later = max(c.space.Room, 0), max(c.space.Later, 0)
@@ -130,7 +137,7 @@ func (c *Core) DiskRoom() (room, later int64, of ReplicaID) {
 
 // ofMajority returns the room that a majority of the members has. Without a majority that counts,
 // the group stands still for another reason, and there is no limit.
-func (c *Core) ofMajority(own int64, counts func(ReplicaID) bool, room func(ReplicaID) int64) int64 {
+func (c Disks) ofMajority(own int64, counts func(ReplicaID) bool, room func(ReplicaID) int64) int64 {
 	if !c.members.majorityWithSelf(counts) {
 		return math.MaxInt64
 	}
@@ -144,12 +151,12 @@ func (c *Core) ofMajority(own int64, counts func(ReplicaID) bool, room func(Repl
 
 // stores reports whether a follower would store entries if it had room. In the beginning of a view
 // all count, or members that rest would begin to copy the log at each change of leader.
-func (c *Core) stores(r ReplicaID) bool {
+func (c Disks) stores(r ReplicaID) bool {
 	return c.present(r) && (c.followers.known(r) || c.now < c.lead.began.Add(c.cfg.Timing.Election/2))
 }
 
 // short returns the followers that have reported that they have no room.
-func (c *Core) short() (short fitness.Set) {
+func (c Disks) short() (short fitness.Set) {
 	for _, r := range c.members.others() {
 		if c.followers.room(r) <= noRoom {
 			short |= 1 << r
@@ -160,7 +167,7 @@ func (c *Core) short() (short fitness.Set) {
 
 // spared returns the followers that may rest. If those with room are too few, the ones that lack
 // the least are needed. If the log stands still all the same, all are needed.
-func (c *Core) spared() fitness.Set {
+func (c Disks) spared() fitness.Set {
 	if !c.space.limited() || c.stalledSince() != 0 {
 		return 0
 	}
@@ -184,7 +191,7 @@ func (c *Core) spared() fitness.Set {
 
 // tellSpace adds what followers need to know about space to a heartbeat. They pass over members
 // without room in an election.
-func (c *Core) tellSpace(hb *Heartbeat) {
+func (c Disks) tellSpace(hb *Heartbeat) {
 	hb.Findings.Degraded |= c.short()
 	if hb.Spared = c.spared(); hb.Spared != 0 {
 		hb.DataBytes = c.dataBytes()
@@ -193,13 +200,13 @@ func (c *Core) tellSpace(hb *Heartbeat) {
 }
 
 // learnSpace takes a heartbeat, also of a view that this replica has not entered because it rests.
-func (c *Core) learnSpace(m *Message, hb *Heartbeat) {
+func (c Disks) learnSpace(m *Message, hb *Heartbeat) {
 	if m.View >= c.promised && m.Sender == c.members.leader(m.View) && c.space.limited() {
 		c.space.spared, c.space.shrunk = hb.Spared.Has(c.cfg.Self), c.dataBytes()-hb.DataBytes
 	}
 }
 
-func (c *Core) dataBytes() int64 {
+func (c Disks) dataBytes() int64 {
 	if c.summary == nil {
 		return 0
 	}
@@ -208,7 +215,7 @@ func (c *Core) dataBytes() int64 {
 
 // roomier returns the member to which a leader without room transfers the leadership. There is one
 // only if a majority has room without this leader.
-func (c *Core) roomier() (best ReplicaID, ok bool) {
+func (c Disks) roomier() (best ReplicaID, ok bool) {
 	if !c.leads() || !c.space.short(c.now) {
 		return 0, false
 	}

@@ -25,7 +25,7 @@ func spacedGroup(t *testing.T, spaces ...Space) *group {
 func (g *group) setSpace(spaces ...Space) {
 	for r, s := range spaces {
 		if h := g.hosts[r]; h.core != nil {
-			h.core.SetSpace(s)
+			h.core.Disks().SetSpace(s)
 		}
 	}
 	g.passAll(300 * wire.Millisecond)
@@ -54,7 +54,7 @@ func (g *group) holding(last ...Op) string {
 
 // rooms returns what is wrong unless the leader has room now, and later, as said.
 func (g *group) rooms(now, later bool) string {
-	if room, then, _ := g.serving().core.DiskRoom(); room > noRoom != now || then > noRoom != later {
+	if room, then, _ := g.serving().core.Disks().Room(); room > noRoom != now || then > noRoom != later {
 		return fmt.Sprintf("the leader has room for %d bytes, and later for %d", room, then)
 	}
 	return ""
@@ -170,7 +170,7 @@ var spaceStories = map[string]func(*testing.T) string{
 	},
 	"wanted-room-ignored": func(t *testing.T) string {
 		g := spacedGroup(t, Space{Room: 1 << 20, Later: 1 << 20, Free: 16 << 20}, plenty, plenty)
-		g.hosts[0].core.WantRoom(2 << 20)
+		g.hosts[0].core.Disks().WantRoom(2 << 20)
 		g.passAll(300 * wire.Millisecond)
 		return g.ledBy(1, 1)
 	},
@@ -211,7 +211,7 @@ func TestMembersWithoutALimit(t *testing.T) {
 	if g.mustChoose(t, "a"); g.holding(1, 1, 1) != "" {
 		t.Error(g.holding(1, 1, 1))
 	}
-	if room, later, _ := spacedGroup(t, Space{}, Space{}, Space{}).serving().core.DiskRoom(); room != math.MaxInt64 || later != math.MaxInt64 {
+	if room, later, _ := spacedGroup(t, Space{}, Space{}, Space{}).serving().core.Disks().Room(); room != math.MaxInt64 || later != math.MaxInt64 {
 		t.Errorf("room for %d bytes, and later for %d", room, later)
 	}
 }

@@ -229,7 +229,7 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 	}
 	s.engine = engine.Resume(core, state, leading)
 	if s.c.plan.Space {
-		s.engine.SetSpace(s.host.space)
+		engine.Space(s.host.space).Limit(s.engine)
 	}
 	s.checked, s.seen = 0, replica.State{}
 	if status := core.State().Status; status == paxos.Normal || status == paxos.Changing {

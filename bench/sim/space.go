@@ -176,7 +176,7 @@ func (s *hosted) countSpace(now *replica.State) {
 		c.situations[restsInRecovery] = 1
 	}
 	if now.Role.Serving {
-		if _, later, _ := s.engine.Core().DiskRoom(); later <= 1 {
+		if _, later, _ := s.engine.Core().Disks().Room(); later <= 1 {
 			c.situations[shardOutOfSpace] = 1
 		}
 	}

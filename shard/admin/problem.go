@@ -45,8 +45,8 @@ const (
 	CauseRollingBack Cause = "rolling_back"
 	// CauseOffload: the configuration demands offloads, and the node works without them.
 	CauseOffload Cause = "offload"
-	// CauseDisk: the disk fails to save the promise or the journal of a replica, or hangs. Without a
-	// shard: files of the node were removed or moved.
+	// CauseDisk: the disk fails to save the promise or the journal of a replica, or hangs. Without
+	// a shard: files of the node were removed or moved.
 	CauseDisk Cause = "disk"
 	// CauseDiskSpace: the disk is short of space. With a shard: a replica stores no entries.
 	CauseDiskSpace Cause = "disk_space"

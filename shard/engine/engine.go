@@ -116,7 +116,7 @@ func (e *Engine) Acked(t replica.Instant, f wire.Frame) {
 
 // Tick passes the time to the core and to the leader.
 func (e *Engine) Tick(t replica.Instant) {
-	e.measureSpace()
+	e.space.tell(e)
 	e.core.Tick(t.Now)
 	e.core.Expect(t.Now, e.leader.Silence())
 	e.remind(t)

@@ -9,26 +9,27 @@ import (
 // a checkpoint of this replica would have, and the part of it that old versions take.
 type Space func(checkpoint, old int64) (own paxos.Space, replicas int)
 
-// SetSpace sets the function that measures the disk. Without one there is no limit.
-func (e *Engine) SetSpace(space Space) {
-	e.space = space
-	e.measureSpace()
+// Limit makes an engine follow the disk. Without that it has no limit.
+func (s Space) Limit(e *Engine) {
+	e.space = s
+	s.tell(e)
 }
 
-// measureSpace tells the core about the own disk, and the leader about those of the shard.
-func (e *Engine) measureSpace() {
-	if e.space == nil {
+// tell tells the core about the own disk, and the leader about those of the shard.
+func (s Space) tell(e *Engine) {
+	if s == nil {
 		return
 	}
 	stored := e.state.Store().Stats()
-	own, replicas := e.space(e.state.SnapshotBytes(), stored.Bytes-stored.Live)
-	e.core.SetSpace(own)
+	own, replicas := s(e.state.SnapshotBytes(), stored.Bytes-stored.Live)
+	disks := e.core.Disks()
+	disks.SetSpace(own)
 	if !e.core.Role().Leads {
 		return
 	}
-	now, later, of := e.core.DiskRoom()
+	now, later, of := disks.Room()
 	room := leader.DiskRoom{Now: now, Later: later, Shared: max(replicas, 1), Node: nodeOf(e.core, e.nodes, of)}
 	if wanted := e.leader.SetDiskRoom(room); wanted != 0 {
-		e.core.WantRoom(wanted)
+		disks.WantRoom(wanted)
 	}
 }

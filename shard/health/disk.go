@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// unsyncedLimit is for how long writes may wait for the disk, or fail, before that is a problem.
+	// unsyncedLimit is for how long writes may wait for the disk, or fail, before that is a
+	// problem.
 	unsyncedLimit = time.Second
 	// hangLimit is for how much longer they may wait before the disk counts as dead.
 	hangLimit = 9 * time.Second

@@ -48,7 +48,8 @@
 //   - A marker says that a journal needs the log (marker.go).
 //   - A start moves the pieces into the segments before it opens a journal (drain.go), also in the
 //     place of damaged batches (merge.go). Each piece says how far its stream was durable, so the
-//     start notices a journal that ends too early. It keeps the files that it cannot use (unused.go).
+//     start notices a journal that ends too early. It keeps the files that it cannot use
+//     (unused.go).
 //   - After a failed write, the journals write their segments at once, until the log has begun new
 //     files (nodelog_repair.go).
 //

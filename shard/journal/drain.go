@@ -158,7 +158,8 @@ func (m *merge) run(segmentBytes int, f files) (out drained, err error) {
 		}
 		out.note = m.describe(whole)
 	}
-	if out.needsLog = !whole; !whole {
+	if !whole {
+		out.needsLog = true
 		return out, nil
 	}
 	return out, removeMarker(m.dir, f)

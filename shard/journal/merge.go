@@ -15,10 +15,11 @@ import (
 // incarnation, all copies of a position have the same bytes.
 type merge struct {
 	dir string
-	// disk describes the segments, and its tail the last valid batch if that is to be written again.
+	// disk describes the segments, and its tail the last valid batch if that is to be written
+	// again.
 	*disk
-	// id is that of the last file, with the incarnation that the log has. logged is what the log has
-	// of it, or nil.
+	// id is that of the last file, with the incarnation that the log has. logged is what the log
+	// has of it, or nil.
 	id     segmentID
 	logged *loggedStream
 

@@ -43,8 +43,8 @@ type segments struct {
 	// on every file system.
 	offset, size, reserved, covered int64
 	previous                        uint32
-	// step is the next one. It is 0 during a start and a stop, which so take only the space of their
-	// records.
+	// step is the next one. It is 0 during a start and a stop, which so take only the space of
+	// their records.
 	step int64
 	// flags are added to those of the next write.
 	flags flags

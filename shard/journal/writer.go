@@ -205,7 +205,8 @@ func (w *writer) write(ring bool, batches ...batch) error {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.stats.Failing = err != nil; err != nil {
+	w.stats.Failing = err != nil
+	if err != nil {
 		return err
 	}
 	w.stats.Stalled = time.Time{}

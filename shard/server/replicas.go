@@ -220,7 +220,7 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 	})
 	if s.journal != nil {
 		machine.SetJournal(s.journal.HasState)
-		machine.SetSpace(n.space.of(s))
+		n.space.of(s).Limit(machine)
 	}
 	machine.SetMemory(share, v.Metadata.Shard(news.Shard).Members)
 	n.copyRejected(id, "", nil)

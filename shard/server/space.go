@@ -35,13 +35,15 @@ type diskSpace struct {
 	due, outdated chan struct{}
 
 	plan atomic.Pointer[spacePlan] // nil before the first measurement
-	// claims keeps two checkpoints from taking the same room. It is never held during a system call.
+	// claims keeps two checkpoints from taking the same room. It is never held during a system
+	// call.
 	claims sync.Mutex
 }
 
 // replicaSpace is the part of a [diskSpace] that concerns one replica.
 type replicaSpace struct {
-	// estimate is the engine's size of a checkpoint, and excess by how much the last one was larger.
+	// estimate is the engine's size of a checkpoint, and excess by how much the last one was
+	// larger.
 	estimate, excess atomic.Int64
 	// old, claimed and saved are those of [diskUse].
 	old, claimed, saved atomic.Int64

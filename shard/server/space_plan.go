@@ -15,9 +15,9 @@ import (
 
 const (
 	// The margin is the part of the reserve that is for starts, deletes, the node log, and the
-	// writes in flight when the room ends. It is the size of the disk divided by marginShare, within
-	// bounds. It grows with the largest checkpoint, during which deletes go on, and with each
-	// replica.
+	// writes in flight when the room ends. It is the size of the disk divided by marginShare,
+	// within bounds. It grows with the largest checkpoint, during which deletes go on, and with
+	// each replica.
 	marginShare             = 16
 	leastMargin, mostMargin = 4 << 20, 128 << 20
 	marginOfCheckpointShare = 8
@@ -34,8 +34,8 @@ type diskUse struct {
 	// checkpoint is the size that a checkpoint would have now. old is the part of it that old
 	// versions take, which go by themselves.
 	checkpoint, old int64
-	// files is the size of its journal, or 0 unless the disk is low. unwritten is what the journal is
-	// about to write.
+	// files is the size of its journal, or 0 unless the disk is low. unwritten is what the journal
+	// is about to write.
 	files, unwritten int64
 	// claimed is the size of the checkpoint that is being written, and saved how much of that the
 	// disk has.
@@ -87,7 +87,8 @@ func divideSpace(total, free int64, replicas []diskUse) spacePlan {
 // low reports whether the room is below the low mark. The zero plan has no limit.
 func (p *spacePlan) low() bool { return p.Room < p.lowMark }
 
-// fits reports whether a checkpoint can be written if no other one is. It leaves what a start needs.
+// fits reports whether a checkpoint can be written if no other one is. It leaves what a start
+// needs.
 func (p *spacePlan) fits(checkpoint int64) bool {
 	return checkpoint+min(checkpoint, leastMargin/2) < p.Free+p.saved
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/anodekv/anode/shard/journal"
 )
 
-// unusedFiles removes what starts have kept of damaged files, when the replicas have recovered. Only
-// the [fileWatch] uses it.
+// unusedFiles removes what starts have kept of damaged files, when the replicas have recovered.
+// Only the [fileWatch] uses it.
 type unusedFiles struct {
 	// done has the replicas whose directories have no such files, and logDone says the same of the
 	// node log.
@@ -37,11 +37,13 @@ func (u *unusedFiles) remove(cfg *Config, replicas []*hosted) {
 		if !s.recovered.Load() {
 			continue
 		}
-		if done[s] = true; !u.done[s] {
+		done[s] = true
+		if !u.done[s] {
 			try(journal.RemoveUnused(JournalDir(cfg.DataDir, s.Shard)))
 		}
 	}
-	if u.done = done; !u.logDone && len(done) > 0 && len(done) == len(replicas) {
+	u.done = done
+	if !u.logDone && len(done) > 0 && len(done) == len(replicas) {
 		u.logDone = true
 		try(journal.RemoveUnusedLog(cfg.DataDir))
 	}

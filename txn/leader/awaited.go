@@ -35,7 +35,7 @@ func (l *Leader) reportIfAwaited(r *request) {
 func (l *Leader) repeatVote(id txn.ID) {
 	h := l.recovery.Holder(id)
 	vote, _ := l.state.Find(id)
-	l.hurry(h.Op)
+	l.held.hurry(h.Op)
 	final := l.shard.Disk.Covers(h.Op)
 	if vote.Status != txn.StatusYes || vote.Standing == twopc.Withdrawn {
 		return
@@ -49,7 +49,7 @@ func (l *Leader) repeatVote(id txn.ID) {
 	locks, _ := participant.Locks{Reader: l.state}.Vote(id)
 	if !final && (!h.Provisional || l.shard.TouchesNotDurable(locks)) {
 		l.replyFromDisk(h.Coordinator, wire.KindTxnReply, func(to []byte) []byte { return txn.TxnReplyBody.Append(to, &m) })
-		l.hurry(l.state.Applied())
+		l.held.hurry(l.state.Applied())
 		return
 	}
 	m.Provisional = !final

@@ -69,5 +69,5 @@ func (k *gatekeeper) reply(to wire.Caller, nonce uint64) {
 	l := k.l
 	reply := gate.Reply{Nonce: nonce, Gate: participant.GateOf(l.state)}
 	l.replyFromDisk(to, wire.KindGateReply, func(b []byte) []byte { return gate.ReplyBody.Append(b, &reply) })
-	l.hurry(l.state.Applied())
+	l.held.hurry(l.state.Applied())
 }

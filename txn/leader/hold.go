@@ -73,7 +73,7 @@ func (l *Leader) revivable(r *request, status txn.Status) bool {
 }
 
 // hurry asks for the disks to reach an op without a pause.
-func (l *Leader) hurry(op wire.Op) { l.held.urgent = max(l.held.urgent, op) }
+func (h *heldAnswers) hurry(op wire.Op) { h.urgent = max(h.urgent, op) }
 
 // replyFromDisk sends an answer about the applied state when that state is on disk.
 func (l *Leader) replyFromDisk(to wire.Caller, kind wire.Kind, write func([]byte) []byte) {

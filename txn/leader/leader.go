@@ -205,7 +205,7 @@ func (l *Leader) carryOut(duties duty.List) {
 		case duty.ReplyFromDisk:
 			l.replyFromDisk(wire.Caller{Addr: d.To}, d.Kind, func(to []byte) []byte { return append(to, d.Body...) })
 		case duty.Hurry:
-			l.hurry(l.state.Applied())
+			l.held.hurry(l.state.Applied())
 		case duty.Resume:
 			l.resume()
 		}

@@ -206,7 +206,7 @@ func (l *Leader) finish(r *request, result *participant.Result) {
 		lostAt = result.Key
 	}
 	if l.order.Applied(l.now, &r.order, valid, lostAt); r.order.Urgent {
-		l.hurry(l.state.Applied())
+		l.held.hurry(l.state.Applied())
 	}
 }
 

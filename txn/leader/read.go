@@ -206,7 +206,7 @@ func (l *Leader) answerOrWait(r *read, w *waiter) {
 	case r.probe && l.held.areLate(l.now):
 		l.refuseRead(r, &waitsForDisks)
 	case r.probe:
-		l.hurry(l.state.Applied())
+		l.held.hurry(l.state.Applied())
 		l.replyFromDisk(r.from, wire.KindReadReply, func(to []byte) []byte { return txn.ReadReplyBody.Append(to, &txn.ReadReply{Nonce: r.nonce}) })
 	case r.work != nil:
 		l.answerValidation(r)
@@ -305,7 +305,7 @@ func (l *Leader) answerValidation(r *read) {
 		return
 	}
 	l.replyFromDisk(r.from, wire.KindValidateReply, func(to []byte) []byte { return append(to, body...) })
-	l.hurry(l.state.Applied())
+	l.held.hurry(l.state.Applied())
 	if l.held.areLate(l.now) {
 		l.refuseRead(r, &waitsForDisks)
 	}

@@ -59,7 +59,7 @@ func (l *Leader) replyStatus(to wire.Caller, r *request, m *txn.TxnReply) {
 	write := func(to []byte) []byte { return txn.TxnReplyBody.Append(to, m) }
 	if l.revivable(r, m.Status) {
 		l.replyFromDisk(to, wire.KindTxnReply, write)
-		l.hurry(l.state.Applied())
+		l.held.hurry(l.state.Applied())
 		return
 	}
 	if !r.acrossShards() {
@@ -76,7 +76,7 @@ func (l *Leader) replyStatus(to wire.Caller, r *request, m *txn.TxnReply) {
 	}
 	// After a no, other participants hold locks in vain. Nobody waits for the answer to an outcome.
 	if r.kind == wire.KindResolve || r.kind == wire.KindSetUser || r.kind == wire.KindPrepare && (!m.Provisional || m.Status == txn.StatusNo) {
-		l.hurry(l.state.Applied())
+		l.held.hurry(l.state.Applied())
 	}
 }
 
@@ -90,7 +90,7 @@ func (l *Leader) replyToInquiry(to sender, f *twopc.InquiryReply) {
 	}
 	f.Late = l.recovery.VoteHeld(f.ID)
 	l.replyFromDisk(to.Caller, wire.KindInquiryReply, write)
-	l.hurry(l.state.Applied())
+	l.held.hurry(l.state.Applied())
 }
 
 // refuse refuses a command that was not proposed. It completes why, but does not change it.

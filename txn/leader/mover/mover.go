@@ -41,8 +41,8 @@ type Instant struct {
 	// Memory is the limit for the shard's data, or 0, and Node is the node that sets it.
 	Memory int64
 	Node   string
-	// DiskRoom is how many bytes of keys the disks can take, and DiskNode is the node with the least
-	// room.
+	// DiskRoom is how many bytes of keys the disks can take, and DiskNode is the node with the
+	// least room.
 	DiskRoom int64
 	DiskNode string
 	// Idle means that the replica has time to spare.
