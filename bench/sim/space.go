@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"maps"
 	"math"
 	"math/rand"
 	"slices"
@@ -134,31 +135,34 @@ func (s *simulation) endShortage() {
 	if h == nil {
 		return
 	}
-	c := s.clients[0].newCaller(shortageCaller)
-	if !c.await(s.healing(), c.putToEachShard) {
+	c, served := s.clients[0].newCaller(shortageCaller), false
+	put := func(ctx context.Context) { served = c.putToEachShard(ctx) }
+	for end := s.w.now.Add(s.healing()); c.await(end.Sub(s.w.now), put) && !served; {
+		s.wait(100 * wire.Millisecond) // an idle client can replace a revoked credential
+	}
+	if !served {
 		s.w.fail("a shard takes no write, and only host %d is short of space, with %+v: %s", h.id, h.shortage, s.unrest())
 	}
+	s.c.situations[servedWhileShort]++
 	s.nemesis.staysShort = nil
 	s.nemesis.freeSpace()
 }
 
-// putToEachShard puts new keys until each shard that owns any of them has taken one.
-func (c *caller) putToEachShard(ctx context.Context) {
+// putToEachShard draws many keys, and puts one to each shard that owns any of them. It reports
+// whether all puts have committed.
+func (c *caller) putToEachShard(ctx context.Context) bool {
 	const keys = 100
-	written := map[wire.ShardID]bool{}
+	byShard := map[wire.ShardID]string{}
 	for range keys {
 		key := scratchPrefix + c.Unique()
-		for g := c.s.c.shardOf([]byte(key)); !written[g]; {
-			written[g] = c.Run(ctx, func(ctx context.Context, r programs.Record) error {
-				r.Used(programs.Use{Kind: programs.UseWrite, Keys: []string{key}})
-				return c.DB.Put(ctx, key, nil)
-			})
-			if !written[g] {
-				c.pause(100 * wire.Millisecond)
-			}
-		}
+		byShard[c.s.c.shardOf([]byte(key))] = key
 	}
-	c.s.c.situations[servedWhileShort]++
+	return !slices.ContainsFunc(slices.Sorted(maps.Values(byShard)), func(key string) bool {
+		return !c.Run(ctx, func(ctx context.Context, r programs.Record) error {
+			r.Used(programs.Use{Kind: programs.UseWrite, Keys: []string{key}})
+			return c.DB.Put(ctx, key, nil)
+		})
+	})
 }
 
 // countSpace counts the situations of short disks that one iteration of a replica shows.
