@@ -129,10 +129,17 @@ var spaceStories = map[string]func(*testing.T) string{
 	"new-view-ends-rest": func(t *testing.T) string {
 		g := spacedGroup(t, plenty, plenty, plenty, plenty, full)
 		g.mustChoose(t, "a")
+		wrong := ""
+		g.lose = func(p packet) bool {
+			if c := g.hosts[1].core; c.leads() && !c.Disks().spared().Has(4) {
+				wrong = "the new leader needs the member without room"
+			}
+			return false
+		}
 		g.crash(g.hosts[0])
 		g.passAll(2 * wire.Second)
 		g.mustChoose(t, "b")
-		if wrong := g.holding(0, 2, 2, 2, 0); wrong != "" {
+		if wrong := firstOf(wrong, g.holding(0, 2, 2, 2, 0)); wrong != "" {
 			return wrong
 		}
 		g.setSpace(plenty, plenty, plenty, plenty, plenty)
@@ -140,9 +147,16 @@ var spaceStories = map[string]func(*testing.T) string{
 	},
 	"short-member-elected": func(t *testing.T) string {
 		g := spacedGroup(t, plenty, full, plenty, plenty, plenty)
+		wrong := ""
+		g.lose = func(p packet) bool {
+			if p.frame.Sender == 1 && p.frame.Kind == wire.KindNewView {
+				wrong = "the member without room has begun a view"
+			}
+			return false
+		}
 		g.crash(g.hosts[0])
 		g.passAll(wire.Second)
-		return g.ledBy(2, 2)
+		return firstOf(wrong, g.ledBy(2, 2))
 	},
 	"large-entry-takes-reserve": func(t *testing.T) string {
 		g := spacedGroup(t, plenty, plenty, Space{Room: 500, Later: 500, Free: 16 << 20})
@@ -208,8 +222,9 @@ func TestDisksThatAreShortOfSpace(t *testing.T) {
 // The leader of the last release spares nobody, and its followers report no room.
 func TestMembersWithoutALimit(t *testing.T) {
 	g := spacedGroup(t, Space{}, full, full)
-	if g.mustChoose(t, "a"); g.holding(1, 1, 1) != "" {
-		t.Error(g.holding(1, 1, 1))
+	g.mustChoose(t, "a")
+	if wrong := g.holding(1, 1, 1); wrong != "" {
+		t.Error(wrong)
 	}
 	if room, later, _ := spacedGroup(t, Space{}, Space{}, Space{}).serving().core.Disks().Room(); room != math.MaxInt64 || later != math.MaxInt64 {
 		t.Errorf("room for %d bytes, and later for %d", room, later)
