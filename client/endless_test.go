@@ -43,7 +43,8 @@ func TestACycleEndsWithItsContext(t *testing.T) {
 			t.Error(errEndless)
 			return nil
 		})
-		if cancel(); !errors.Is(err, context.Canceled) {
+		cancel()
+		if !errors.Is(err, context.Canceled) {
 			t.Errorf("the view ends with %v", err)
 		}
 	}
@@ -95,7 +96,8 @@ func TestAScanThatFeedsItselfEndsWithItsContext(t *testing.T) {
 			}
 			return nil
 		})
-		if cancel(); !errors.Is(err, context.Canceled) || moved != 10 {
+		cancel()
+		if !errors.Is(err, context.Canceled) || moved != 10 {
 			t.Errorf("after %d keys: %v", moved, err)
 		}
 	}

@@ -34,7 +34,8 @@ func TestAnIdleMemberWritesNoSegment(t *testing.T) {
 			t.Errorf("%d entries have taken %d writes, and %d of %d ops are durable", entries, writes, s.acked, len(s.log))
 		}
 		s.writer.ask(s.end)
-		if synctest.Wait(); s.writer.synced.Load() != s.end {
+		synctest.Wait()
+		if s.writer.synced.Load() != s.end {
 			t.Error("the segments lack records that were asked for")
 		}
 	})

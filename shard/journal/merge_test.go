@@ -102,7 +102,8 @@ func damageEachBatch(t testing.TB) string {
 		if wrong == "" && incomplete == nil {
 			wrong = n.restart()
 		}
-		if n.remove(); wrong != "" {
+		n.remove()
+		if wrong != "" {
 			return fmt.Sprintf("batch %d of segment %d: %s", b.offset/block, b.file, wrong)
 		}
 	}
@@ -165,7 +166,8 @@ func interruptMerge(t testing.TB) string {
 		for changes, ended := 1, true; ended; changes++ {
 			n, s := twoCopies(t)
 			first, newest := numbered(s.cfg.Dir, segmentPrefix, 1), numbered(s.cfg.Dir, segmentPrefix, 2)
-			if flipByte(t, first, block+summed); cut {
+			flipByte(t, first, block+summed)
+			if cut {
 				info, err := os.Stat(newest)
 				succeed(t, errors.Join(err, os.Truncate(newest, info.Size()-block)))
 			}
@@ -174,7 +176,8 @@ func interruptMerge(t testing.TB) string {
 			ended, n.disk.left = n.disk.dead, 0
 			n.disk.cutPower()
 			ops, complete := n.opsAfterAStart()
-			if n.remove(); ops != len(s.log) || complete == cut {
+			n.remove()
+			if ops != len(s.log) || complete == cut {
 				return fmt.Sprintf("after %d changes: %d of %d ops; complete: %v", changes, ops, len(s.log), complete)
 			}
 		}
@@ -264,7 +267,8 @@ func damageLastWrite(t testing.TB) string {
 		last := n.log.segments.offset - block
 		n.kill()
 		flipByte(t, n.logFiles()[0], last+offset)
-		if n.opsAfterAStart(); len(n.notes) != 1 || !strings.Contains(n.notes[0], nodeLogName) {
+		n.opsAfterAStart()
+		if len(n.notes) != 1 || !strings.Contains(n.notes[0], nodeLogName) {
 			return fmt.Sprintf("byte %d of the log's last write is damaged, and the start says %q", offset, n.notes)
 		}
 	}
@@ -272,7 +276,8 @@ func damageLastWrite(t testing.TB) string {
 	h.enter(0, 0, 0, paxos.Empty)
 	h.extendSlowly(3, 100)
 	h.Abandon()
-	if h.restart(3); h.Discarded() != "" {
+	h.restart(3)
+	if h.Discarded() != "" {
 		return "nothing is damaged, and " + h.Discarded()
 	}
 	h.extendSlowly(3, 100)
