@@ -178,7 +178,8 @@ func TestSlowABackupThatLacksWrites(t *testing.T) {
 	for range 3 { // a journal does not say that its last entry is chosen
 		succeeds(t, db.Put(ctx, keyOf(0), []byte("later")))
 	}
-	p.stopWithClocks()
+	p.level()
+	p.kill() // an orderly stop would complete the logs
 	if _, errs, _ := run(t, "backup", "--config", config, "--timeout", "100ms", dir); !strings.Contains(errs, "the files are saved") {
 		t.Fatal(errs)
 	}
