@@ -39,7 +39,7 @@ func (l *ledgerLoad) putReceipts(ctx context.Context, db *client.Client, random 
 	defer tx.Rollback()
 	for _, key := range r.Keys {
 		if err := tx.Put(ctx, key, encode(r)); err != nil {
-			return err
+			return unexpected(err)
 		}
 	}
 	return l.enter(db, r.Keys, func() error { return tx.Commit(ctx) })

@@ -64,7 +64,7 @@ func (l *ledgerLoad) follow(ctx context.Context, db *client.Client, beside []str
 		err = errors.Join(err, tx.Put(ctx, key, encode(r)))
 	}
 	if err != nil {
-		return err
+		return unexpected(err)
 	}
 	*last = r
 	return l.enter(db, slices.Concat(r.Keys, keys), func() error { return tx.Commit(ctx) })

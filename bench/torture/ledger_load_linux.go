@@ -212,7 +212,7 @@ func (l *ledgerLoad) transfer(ctx context.Context, random *rand.Rand) error {
 		err = errors.Join(err, tx.Put(ctx, key, encode(r)))
 	}
 	if err != nil {
-		return err
+		return unexpected(err)
 	}
 	return l.enter(l.db, slices.Concat(r.Keys, keys), func() error { return tx.Commit(ctx) })
 }
