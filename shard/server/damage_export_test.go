@@ -2,7 +2,9 @@ package server
 
 import (
 	"context"
+	"time"
 
+	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/replica"
 )
 
@@ -21,4 +23,20 @@ func (n *Node) Flip(ctx context.Context, key string, bits byte) (value string) {
 }
 
 // NeedCheckpoint makes a checkpoint of shard 0 due.
-func (n *Node) NeedCheckpoint() { n.hosted.find(0).journal.Suspend() }
+func (n *Node) NeedCheckpoint(ctx context.Context) {
+	s := n.hosted.find(0)
+	s.writeSegments(ctx)
+	s.journal.Suspend()
+}
+
+// writeSegments waits until the segments have the records so far. While only the node log has them,
+// a loss of the segments needs no checkpoint.
+func (s *hosted) writeSegments(ctx context.Context) {
+	end, _ := ask(ctx, s, func(*replica.Replica) uint64 {
+		s.journal.WriteSegments()
+		end, _ := s.journal.Positions()
+		return end
+	})
+	for s.journal.Stats().Position < end && wait.Sleep(ctx, time.Millisecond) {
+	}
+}

@@ -50,7 +50,7 @@ func unrepaired(t *testing.T, how string, limit time.Duration) string {
 	c.eventually("a bit flips", func() bool { return n.Flip(ctx, "key", 1) != "" })
 	switch how {
 	case "checkpoint":
-		n.NeedCheckpoint()
+		n.NeedCheckpoint(ctx)
 	case "comparison":
 		n.Flip(ctx, "counter", 1)
 		_, err := db.Add(ctx, "counter", 1)

@@ -49,6 +49,11 @@ func startLoneNode(t *testing.T, dir string, shards, size int, changes ...func(*
 	for i := range 10 {
 		n.must(db.Put(ctx, fmt.Sprint(i), make([]byte, size)))
 	}
+	for _, s := range n.hosted.all() {
+		if s.journal != nil {
+			s.writeSegments(ctx)
+		}
+	}
 	return n
 }
 

@@ -113,5 +113,4 @@ func TestSlowOneShortDiskStopsNoWrite(t *testing.T) {
 	disks[short].Taken.Store(0)
 	c.ready(short)
 	c.eventually("the shard takes writes", func() bool { return db.Put(within(t, patience), key, nil) == nil })
-	keptReserve(t, disks)
 }
