@@ -7,7 +7,8 @@
 //
 // Each read, write and transaction has a span, as a child of the span in its context. The spans of
 // an update contain the spans of its reads and of its commit, and name the number of attempts.
-// Keys can hold personal data, so spans have them only with [WithKeys]. Metrics never have keys.
+// Keys can hold personal data, so spans have them only with [Observer.WithKeys]. Metrics never have
+// keys.
 //
 //	metric                         type, unit      attributes
 //	db.client.operation.duration   histogram, s    db.operation.name, error.type
@@ -46,16 +47,8 @@ type Observer struct {
 	withKeys bool
 }
 
-// Option changes what an [Observer] reports.
-type Option func(*Observer)
-
-// WithKeys adds keys to spans: anode.key, and anode.conflict_key for the last conflict. A key that
-// is not printable UTF-8 is quoted as in Go. The status of a span then has the whole text of its
-// error, which can name keys. Without the option it has only the kind of the error.
-func WithKeys() Option { return func(o *Observer) { o.withKeys = true } }
-
 // New returns an observer. Several clients can share it.
-func New(traces trace.TracerProvider, metrics metric.MeterProvider, opts ...Option) (*Observer, error) {
+func New(traces trace.TracerProvider, metrics metric.MeterProvider) (*Observer, error) {
 	meter := metrics.Meter(scope)
 	duration, err := meter.Float64Histogram("db.client.operation.duration", metric.WithUnit("s"),
 		metric.WithDescription("Duration of operations of the anode client."), metric.WithExplicitBucketBoundaries(buckets...))
@@ -64,11 +57,16 @@ func New(traces trace.TracerProvider, metrics metric.MeterProvider, opts ...Opti
 	if err = errors.Join(err, bad); err != nil {
 		return nil, err
 	}
-	o := &Observer{tracer: traces.Tracer(scope), duration: duration, retries: retries}
-	for _, opt := range opts {
-		opt(o)
-	}
-	return o, nil
+	return &Observer{tracer: traces.Tracer(scope), duration: duration, retries: retries}, nil
+}
+
+// WithKeys returns an observer that adds keys to spans: anode.key, and anode.conflict_key for the
+// last conflict. A key that is not printable UTF-8 is quoted as in Go. The status of a span then
+// has the whole text of its error, which can name keys. Otherwise it has only the error's kind.
+func (o *Observer) WithKeys() *Observer {
+	with := *o
+	with.withKeys = true
+	return &with
 }
 
 // Begin starts a span.

@@ -29,10 +29,13 @@ type observed struct {
 	metrics *metric.ManualReader
 }
 
-func open(t *testing.T, opts ...anodeotel.Option) *observed {
+func open(t *testing.T, changes ...func(*anodeotel.Observer) *anodeotel.Observer) *observed {
 	o := &observed{t: t, spans: tracetest.NewInMemoryExporter(), metrics: metric.NewManualReader()}
-	observer, err := anodeotel.New(trace.NewTracerProvider(trace.WithSyncer(o.spans)), metric.NewMeterProvider(metric.WithReader(o.metrics)), opts...)
+	observer, err := anodeotel.New(trace.NewTracerProvider(trace.WithSyncer(o.spans)), metric.NewMeterProvider(metric.WithReader(o.metrics)))
 	o.must(err)
+	for _, change := range changes {
+		observer = change(observer)
+	}
 	cfg := anodetest.Start(t).Config()
 	cfg.Observer = observer
 	o.Client, err = client.Open(t.Context(), cfg)
@@ -70,7 +73,7 @@ func value(all []attribute.KeyValue, key string) any {
 
 // The spans of an update that conflicts once: they form a tree, and name the key of the conflict.
 func TestSpans(t *testing.T) {
-	o := open(t, anodeotel.WithKeys())
+	o := open(t, (*anodeotel.Observer).WithKeys)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	runs := 0
@@ -166,7 +169,7 @@ func TestSpansHaveNoKeysByDefault(t *testing.T) {
 }
 
 func TestBinaryKeysBecomeValidText(t *testing.T) {
-	o := open(t, anodeotel.WithKeys())
+	o := open(t, (*anodeotel.Observer).WithKeys)
 	for _, text := range o.textsOf("k\x00\xff") {
 		if !utf8.ValidString(text) {
 			t.Errorf("a span has %q", text)
