@@ -46,7 +46,8 @@ func (n *Node) loadReplicas(run context.Context) error {
 		return err
 	}
 	slices.SortStableFunc(replicas, func(a, b *hosted) int { return cmp.Compare(a.load.saved, b.load.saved) })
-	process.GrowHeap(int(min(saved*heapPerSaved, n.memory.Plan().Data)), n.memory.Loading.Load)
+	loading := func() bool { return run.Err() == nil && n.memory.Loading.Load() }
+	process.GrowHeap(int(min(saved*heapPerSaved, n.memory.Plan().Data)), loading)
 	n.wg.Go(func() { n.keepReplicas(run) })
 	errs := make([]error, len(replicas))
 	turns := make(chan struct{}, n.journals.loads.Together())
