@@ -28,6 +28,8 @@ var mergeStories = map[string]func(testing.TB) string{
 	"unused-log-removed":      keepUnused,
 	"idle-shards-tainted":     damageBusyShard,
 	"log-file-dropped":        damageFirstWrite,
+	"log-damage-unnoticed":    damageBeforeSilence,
+	"removed-log-returns":     syncLogFirst,
 	"torn-write-unreported":   damageLastWrite,
 	"stale-log-outranks-stop": copyTwice,
 	"start-takes-space":       startOften,
@@ -244,6 +246,55 @@ func damageBusyShard(t testing.TB) string {
 	n.kill()
 	flipByte(t, n.logFiles()[0], damaged+summed)
 	return n.restart()
+}
+
+// The write behind a damaged one has no room to say how far the other journal was durable.
+func damageBeforeSilence(t testing.TB) string {
+	n := newSimNode(t, 0, 2)
+	for _, s := range n.shards {
+		succeed(t, s.writeSegments())
+	}
+	n.log.trim()
+	n.put(100, 0)
+	damaged := n.log.segments.offset - block
+	n.log.roll.members = nil
+	n.put(100, 1)
+	n.kill()
+	flipByte(t, n.logFiles()[0], damaged+summed)
+	return n.restart(0)
+}
+
+// syncedDirs notes the directories that were synced.
+type syncedDirs struct {
+	files
+	dir    string
+	synced *[]string
+}
+
+func (s *syncedDirs) use(dir *opendir.Dir) {
+	s.dir = filepath.Base(dir.Path())
+	s.files.use(dir)
+}
+
+func (s *syncedDirs) sync() error {
+	*s.synced = append(*s.synced, s.dir)
+	return s.files.sync()
+}
+
+// No removed file of the log may return after a journal has lost its marker.
+func syncLogFirst(t testing.TB) string {
+	n := newSimNode(t, 0, 1)
+	n.put(100, 0)
+	n.kill()
+	var synced []string
+	_, err := drainAll(n.dir, Owner{Cluster: 1, Bootstrap: 2}, 1, simSegment, func() files {
+		return &syncedDirs{files: n.disk.files(), synced: &synced}
+	})
+	succeed(t, err)
+	if len(synced) == 0 || synced[0] != nodeLogName {
+		return fmt.Sprint("the drain syncs ", synced)
+	}
+	return ""
 }
 
 // The first write of a file of the log has no records. Later ones have their only copies.

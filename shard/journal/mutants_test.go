@@ -118,7 +118,7 @@ func TestMutantsOfTheNodeLog(t *testing.T) {
 		"the files of a shard hang":                  {"stalled-shard-overwritten"},
 		"the log fails":                              {"failed-piece-counts", "failed-log-goes-on"},
 		"the log hangs":                              {"logged-record-ages"},
-		"damage to each block of the log":            {"log-damage-unnoticed", "old-damage-counts"},
+		"damage to each block of the log":            {"old-damage-counts"},
 		"damage to the last segment write":           {"short-journal-is-torn"},
 		"a log that does not fit":                    {"marker-ignored", "old-log-copy-counts", "short-log-unnoticed"},
 		"a removed marker":                           {"unmarked-not-drained", "lost-marker-unrepaired"},
@@ -138,8 +138,6 @@ func TestMutantsOfTheNodeLog(t *testing.T) {
 			mutant.Catch(t, name, story, func() string { return nodeLogStories[story](t) })
 		}
 	}
-	const rareSeed = 13514 // one in thousands gets there
-	mutant.Catch(t, "removed-log-returns", "a seed of the node log", func() string { return runSeed(t, rareSeed, map[string]int{}) })
 	for _, name := range []string{"logged-before-written", "piece-after-hole", "lap-freed-early", "former-lap-counts",
 		"drain-trusts-last-batch", "marker-removal-unsynced"} {
 		mutant.Catch(t, name, "seeds of the node log", mutant.Seeds(500, func(seed int64) string { return runSeed(t, seed, map[string]int{}) }))

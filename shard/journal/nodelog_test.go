@@ -275,6 +275,8 @@ func removeMarkerAndKill(t testing.TB) string {
 func removeMarkerAndFailSync(t testing.TB) string {
 	n := newSimNode(t, 0, 1)
 	s := n.shards[0]
+	n.put(10, 0)
+	succeed(t, s.writeSegments()) // the file grows, so that the next write has only records
 	n.put(40_000, 0)
 	succeed(t, os.Remove(markerPath(s.cfg.Dir)))
 	n.disk.fails = func(string) error { return syscall.EIO }
