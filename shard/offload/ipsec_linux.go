@@ -11,7 +11,7 @@ import (
 )
 
 // restriction is what IPsec forbids. The programs run outside of it: their copies and replies would
-// leave in plaintext text, and they would take packets that a policy rejects.
+// leave in plaintext, and they would take packets that a policy rejects.
 type restriction struct {
 	policies []hostnet.Policy
 	err      error // why the policies are not known
