@@ -62,7 +62,25 @@ data. anode has three nodes with the default settings. Redis is a primary with t
 appendfsync always, and waits for no replica.
 
 Standard output gets a table in Markdown. Standard error shows each row when it is done, as in
-"redis HGETALL $key on hash-large by 32". PATTERN is a regular expression for that text.`,
+"redis HGETALL $key on hash-large by 32". PATTERN is a regular expression for that text. A ratio is
+anode's throughput divided by Redis's. Short rounds find the slow rows: measure these again with
+longer rounds before you trust a difference. A row that gets an error or an empty reply is left out,
+and the command fails at its end. It needs redis-server and redis-cli, and root for the offloads.
+
+Rows begin with their interface. "redis" has a connection for each caller. "go" has one client for
+all callers, against a connection to Redis for each. "cli" starts a process for each command.
+
+Strings have 100 bytes (small) or 10 kB (large). Collections have 10 elements (small), 1,000 (large)
+or 20,000 (huge). Each operation chooses a random key, and leaves the data as large as it was. So a
+command that removes something shares its row with one that puts it back.
+
+  A ; B    A & B          B is sent after the reply to A, or together with A
+  10*A,B                  ten times "A B"
+  $key     $any           a key that no other caller has, except among huge collections; any key
+  $tmp     $new           one key of the caller outside the data; a new key each time
+  $prefix  $pattern       selects 100 keys
+  $index   $member $item  a random element
+  <                       what follows is standard input`,
 		Example: `  peers features > features.md
   peers features --for 300ms --rounds 5 '^redis Z.* on zset-large'`,
 		Args: cobra.MaximumNArgs(1),

@@ -5,6 +5,28 @@
 //
 // ANODE_KEY_FILE names the key file of a cluster with keys. The properties and their defaults are
 // the same as in YCSB. Without a file it runs workload A with 10,000 records and 64 threads.
+// Get workload files from YCSB. With a file, recordcount must be set. A property that the program
+// cannot honour is refused by name, and one that only changes YCSB's output mostly causes a
+// warning. maxexecutiontime limits the measured run, and not the loading of the records.
+//
+// By default a record is one value, and an update of a field is a transaction. With -layout fields,
+// each field is a key, and an update writes without reading.
+//
+// The program exits with 1 if the loading fails, if all operations of one kind fail, or if
+// dataintegrity finds a wrong value. To replay the operations of a run, pass the seed that it has
+// printed, as in -p seed=4711.
+//
+// # A fair comparison
+//
+//   - A record must stay whole. go-ycsb's binding for etcd replaces all ten fields by the updated
+//     one. Its binding for Redis keeps a record in a hash by default. With redis.datatype=string it
+//     reads and writes without a transaction, so it can lose updates.
+//   - The distribution must be the same. YCSB's workload A is zipfian, and go-ycsb's file workloada
+//     is uniform.
+//   - Reads must find their records. With zipfian keys and inserts, go-ycsb also asks for records
+//     that do not exist yet, which can be most of its reads. YCSB and this program draw again.
+//   - The stores must have as many replicas, wait for their disks alike, and read linearizably.
+//   - The numbers of threads, connections and records must be the same.
 package main
 
 import (
