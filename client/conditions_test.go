@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/wire"
 )
 
@@ -60,12 +59,9 @@ func randomProgram(ctx context.Context, tx *client.Txn, r *rand.Rand) (story, ke
 }
 
 func firstFailureIsNamed(t *testing.T) (wrong string) {
-	for _, c := range []struct {
-		shards int
-		level  wire.Level
-	}{{1, feature.Newest}, {4, feature.Newest}, {4, feature.Oldest}} {
+	for _, shards := range []int{1, 4} {
 		synctest.Test(t, func(t *testing.T) {
-			db, ctx := newFakeAt(t, c.shards, c.level).open(), within(t, patience)
+			db, ctx := newFake(t, shards).open(), within(t, patience)
 			for _, k := range conditionKeys {
 				if k[1] != "" {
 					must(t, db.Put(ctx, k[0], []byte(k[1])))
@@ -79,7 +75,7 @@ func firstFailureIsNamed(t *testing.T) (wrong string) {
 					return nil
 				})
 				if !errors.Is(err, kind) || asError(t, err).Key != key {
-					wrong = fmt.Sprintf("%d shards at level %d,%s: %v, want %v at %q", c.shards, c.level, story, err, kind, key)
+					wrong = fmt.Sprintf("%d shards,%s: %v, want %v at %q", shards, story, err, kind, key)
 				}
 			}
 		})

@@ -17,6 +17,7 @@ import (
 	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/transport"
 	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/leader"
 	"github.com/anodekv/anode/txn/participant"
@@ -125,11 +126,16 @@ func (f *fake) openDiscovery() {
 			}
 			for _, d := range in[:n] {
 				transport.Each(d.Data, wire.Keys{Client: key}, func(fr wire.Frame) {
-					if fr.Kind != wire.KindTopology {
+					reply := wire.Frame{Header: wire.Header{View: fr.View, Op: theBootstrap}}
+					switch fr.Kind {
+					case wire.KindTopology:
+						reply.Kind, reply.Body = wire.KindTopologyReply, txn.TopologyReplyBody.Append(nil, &txn.TopologyReply{Topology: f.topology})
+					case wire.KindStatus:
+						parts := status.Split(&status.Node{Name: f.topology.Nodes[0].Name}, 1200)
+						reply.Kind, reply.Body = wire.KindStatusReply, status.ReplyBody.Append(nil, &parts[0])
+					default:
 						return
 					}
-					reply := wire.Frame{Header: wire.Header{Kind: wire.KindTopologyReply, View: fr.View, Op: theBootstrap},
-						Body: txn.TopologyReplyBody.Append(nil, &txn.TopologyReply{Topology: f.topology})}
 					_ = out.Put(d.Addr, &reply, key)
 				})
 			}

@@ -9,7 +9,6 @@ import (
 	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/internal/env"
 	"github.com/anodekv/anode/internal/wire"
-	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/coordinator"
 	"github.com/anodekv/anode/txn/gate"
 	"github.com/anodekv/anode/txn/slots"
@@ -73,11 +72,7 @@ func (c linkedClient) setGate(ctx context.Context, call *conn.GateCall) (gate.Ga
 	}
 	defer c.conn.Release(k)
 	if k.Done.Result != coordinator.ResultValues {
-		err := c.failureOf(ctx, k, op, "")
-		if e, ok := asError(err); ok && k.Done.Cause.Reason == txn.ReasonMalformed { // the shard's level is pinned
-			e.Kind = ErrUnsupported
-		}
-		return gate.Gate{}, err
+		return gate.Gate{}, c.failureOf(ctx, k, op, "")
 	}
 	if call.Restore != 0 && call.After != call.Wanted {
 		return call.After, private.ErrOtherRestore

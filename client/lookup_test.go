@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/testutil/mutant"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
@@ -57,11 +55,10 @@ func failsAt(err error, key string) bool {
 
 var versionScenarios = []struct {
 	name, mutants string
-	level         wire.Level
 	play          func(*versioned)
 }{
-	{"all calls show the version that the writer has got", "past-has-present-version scan-lacks-version read-key-lacks-version", feature.Newest, allShowOneVersion},
-	{"a version rises, also past a delete", "", feature.Newest, func(v *versioned) {
+	{"all calls show the version that the writer has got", "past-has-present-version scan-lacks-version read-key-lacks-version", allShowOneVersion},
+	{"a version rises, also past a delete", "", func(v *versioned) {
 		first := v.write("1", v.a)
 		ensure(v.db.Delete(v.ctx, v.a) == nil && errors.Is(second(v.db.Lookup(v.ctx, v.a)), client.ErrNotFound))
 		again, swapped := v.write("1", v.a), first
@@ -71,7 +68,7 @@ var versionScenarios = []struct {
 		done, err = v.db.CompareAndSwap(v.ctx, v.a, []byte("1"), []byte("3"), client.VersionTo(&swapped))
 		ensure(done && swapped > again && v.require(v.a, swapped) == nil, err, swapped)
 	}},
-	{"a requirement neither reads nor writes", "requirement-is-validated requirement-not-sent", feature.Newest, func(v *versioned) {
+	{"a requirement neither reads nor writes", "requirement-is-validated requirement-not-sent", func(v *versioned) {
 		version := v.write("1", v.a)
 		before, _ := v.db.Lookup(v.ctx, v.a)
 		reads := v.count(wire.KindRead)
@@ -85,14 +82,14 @@ var versionScenarios = []struct {
 		ensure(err == nil && after.Version == version && after.Expires.Equal(before.Expires), after, err)
 		ensure(errors.Is(v.require(v.a, -1), client.ErrInvalid))
 	}},
-	{"a requirement waits for a writer", "", feature.Newest, func(v *versioned) {
+	{"a requirement waits for a writer", "", func(v *versioned) {
 		v.write("1", v.a, v.b)
 		v.on(0, func(g *fakeShard) { g.filter = func(k wire.Kind) bool { return k != wire.KindCommit } })
 		time.AfterFunc(50*time.Millisecond, func() { v.found(0) })
 		version := v.write("2", v.a, v.b)
 		ensure(v.require(v.a, version, v.keyAt(1, "c")) == nil)
 	}},
-	{"a requirement in a View is about its timestamp", "", feature.Newest, func(v *versioned) {
+	{"a requirement in a View is about its timestamp", "", func(v *versioned) {
 		old := v.write("1", v.a)
 		time.Sleep(2 * time.Second)
 		present := v.write("2", v.a)
@@ -102,11 +99,11 @@ var versionScenarios = []struct {
 		ensure(view(present, 0) == nil && failsAt(view(old, 0), v.a))
 		ensure(view(old, time.Second) == nil && failsAt(view(present, time.Second), v.a))
 	}},
-	{"a fork keeps the requirements", "fork-drops-requirements", feature.Newest, func(v *versioned) {
+	{"a fork keeps the requirements", "fork-drops-requirements", func(v *versioned) {
 		tx := v.db.Begin()
 		ensure(tx.Require(v.ctx, v.a, 1) == nil && failsAt(tx.Fork().Commit(v.ctx), v.a))
 	}},
-	{"a value gets no later version", "later-version-shown later-version-trusted", feature.Newest, func(v *versioned) {
+	{"a value gets no later version", "later-version-shown later-version-trusted", func(v *versioned) {
 		for _, next := range []string{"2", "1"} {
 			v.write("1", v.a, v.keyAt(0, "near"))
 			attempts, mixed := 0, false
@@ -122,15 +119,8 @@ var versionScenarios = []struct {
 			ensure(err == nil && attempts == 2 && !mixed, err, attempts, mixed)
 		}
 	}},
-	{"the first condition that fails is named", "requirement-hides-earlier own-write-keeps-version", feature.Newest, requirementsRunInOrder},
-	{"a shard below the level says so", "requirement-sent-below-level", feature.Oldest, func(v *versioned) {
-		version := v.write("1", v.a)
-		p, err := v.db.Lookup(v.ctx, v.a)
-		ensure(err == nil && p.Version == version, p, err)
-		err = v.require(v.a, version, v.b)
-		ensure(errors.Is(err, client.ErrUnsupported) && strings.Contains(err.Error(), "feature level 18"), err)
-	}},
-	{"a node that ignores the request for versions is noticed", "missing-version-unnoticed", feature.Oldest, func(v *versioned) {
+	{"the first condition that fails is named", "requirement-hides-earlier own-write-keeps-version", requirementsRunInOrder},
+	{"a node that ignores the request for versions is noticed", "missing-version-unnoticed", func(v *versioned) {
 		v.write("1", v.a)
 		v.on(0, func(g *fakeShard) {
 			g.watch = func(fr wire.Frame) {
@@ -144,7 +134,7 @@ var versionScenarios = []struct {
 		ensure(errors.Is(second(v.db.Lookup(v.ctx, v.a)), client.ErrUnsupported) && errors.Is(second(tx.Lookup(v.ctx, v.a)), client.ErrUnsupported))
 		ensure(errors.Join(second(tx.Get(v.ctx, v.a)), tx.Commit(v.ctx)) == nil)
 	}},
-	{"busy callers edit each version once", "requirements-merge", feature.Newest, func(v *versioned) {
+	{"busy callers edit each version once", "requirements-merge", func(v *versioned) {
 		version := v.write("1", v.a)
 		var done atomic.Int32
 		together(v.db, 20, func(i int) { ensure(v.require(fmt.Sprint("{t}", i), 0, fmt.Sprint("{t}", i)) == nil) })
@@ -234,7 +224,7 @@ func requirementsRunInOrder(v *versioned) {
 func playVersions(t *testing.T, i int) (wrong string) {
 	s := versionScenarios[i]
 	synctest.Test(t, func(t *testing.T) {
-		f := newFakeAt(t, 2, s.level)
+		f := newFake(t, 2)
 		v := &versioned{f, within(t, patience), f.open(), f.keyAt(0, "a"), f.keyAt(1, "b")}
 		wrong = mutant.Complaint(func() { s.play(v) })
 	})

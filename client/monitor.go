@@ -100,7 +100,7 @@ func (m *Monitor) Status(ctx context.Context) (ClusterStatus, error) {
 	dialed := m.d.Socket.Stats().Stream.Dialed
 	for first := true; slices.ContainsFunc(m.nodes, monitored.awaited) && m.d.Env().Now().Before(limit); {
 		if now := m.d.Env().Now(); !now.Before(askAt) {
-			if err := m.ask(first); err != nil {
+			if err := m.ask(); err != nil {
 				return ClusterStatus{}, err
 			}
 			if !first && !m.heard && m.d.Bootstrap != 0 {
@@ -168,9 +168,8 @@ func (n *monitored) reset() {
 	n.answer, n.refused, n.parts = nil, false, map[wire.View]*status.Collector{}
 }
 
-// ask asks the nodes that have not answered. An older version does not know the question. So all
-// but the first question have one for the topology before them, which such a node answers alone.
-func (m *Monitor) ask(first bool) error {
+// ask requests the status and the metadata from the nodes that have not answered.
+func (m *Monitor) ask() error {
 	m.nonce++
 	for i := range m.nodes {
 		n := &m.nodes[i]
@@ -179,20 +178,17 @@ func (m *Monitor) ask(first bool) error {
 		}
 		m.askMetadata(n.addr)
 		// A node of another address family is silent.
-		if err := m.askStatus(n, !first); err != nil && !errors.Is(err, transport.ErrAddress) {
+		if err := m.askStatus(n); err != nil && !errors.Is(err, transport.ErrAddress) {
 			return err
 		}
 	}
 	return nil
 }
 
-func (m *Monitor) askStatus(n *monitored, withTopology bool) error {
+func (m *Monitor) askStatus(n *monitored) error {
 	n.parts[m.nonce] = &status.Collector{}
 	f := conn.TopologyRequest(m.nonce, 0, 0)
 	f.Kind, f.Body = wire.KindStatus, status.RequestBody.Append(nil, &status.Request{})
-	if withTopology {
-		return m.d.Base.Ask(n.addr, conn.TopologyRequest(m.nonce, 0, 0), f)
-	}
 	return m.d.Base.Ask(n.addr, f)
 }
 
@@ -210,7 +206,7 @@ func (m *Monitor) receive(a *baseport.Answer) (news, refused bool) {
 		switch n := &m.nodes[i]; {
 		case n.addr != a.From || n.answer != nil:
 		case a.Again:
-			_ = m.askStatus(n, false) // the question is retransmitted
+			_ = m.askStatus(n) // the question is retransmitted
 		default:
 			refused = n.read(m.d.Known.Topology.Nodes[i].Name, a.Frames) || refused
 		}
@@ -221,15 +217,12 @@ func (m *Monitor) receive(a *baseport.Answer) (news, refused bool) {
 func (n *monitored) read(name string, frames []wire.Frame) (refused bool) {
 	for _, f := range frames {
 		parts := n.parts[f.View]
-		switch {
-		case parts == nil:
-		case f.Kind == wire.KindTopologyReply:
-			n.answer = &NodeStatus{Err: ErrOldVersion}
-		case f.Kind == wire.KindStatusReply:
-			refused = n.take(parts, f.Body) || refused
-			if a := n.answer; a != nil && a.Node != nil && a.Name != name {
-				n.answer, n.resolved = &NodeStatus{Err: printable.Errorf("%w: node %s has its address", ErrSilent, a.Name)}, false
-			}
+		if parts == nil || f.Kind != wire.KindStatusReply {
+			continue
+		}
+		refused = n.take(parts, f.Body) || refused
+		if a := n.answer; a != nil && a.Node != nil && a.Name != name {
+			n.answer, n.resolved = &NodeStatus{Err: printable.Errorf("%w: node %s has its address", ErrSilent, a.Name)}, false
 		}
 	}
 	return refused

@@ -10,9 +10,8 @@ import (
 	"github.com/anodekv/anode/internal/transport"
 )
 
-// The fake's base port knows only the question for the topology, like a node of an older version.
-// The other nodes do not answer.
-func TestTheMonitorKnowsOldVersions(t *testing.T) {
+// Only the first node of the fake answers at its base port.
+func TestTheMonitorReportsSilentNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, 1)
 		m, err := client.OpenMonitor(t.Context(), f.config())
@@ -24,7 +23,7 @@ func TestTheMonitorKnowsOldVersions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(s.Nodes) != 3 || !errors.Is(s.Nodes[0].Err, client.ErrOldVersion) ||
+		if len(s.Nodes) != 3 || s.Nodes[0].Err != nil ||
 			!errors.Is(s.Nodes[1].Err, client.ErrSilent) ||
 			!errors.Is(s.Nodes[2].Err, client.ErrSilent) {
 			t.Errorf("%+v", s.Nodes)
@@ -59,7 +58,7 @@ func TestAMonitorThatHasStalledTakesNoNodeForSilent(t *testing.T) {
 		defer m.Close()
 		conn.next = 3 * time.Second
 		s, err := m.Status(t.Context())
-		if err != nil || !errors.Is(s.Nodes[0].Err, client.ErrOldVersion) || !errors.Is(s.Nodes[1].Err, client.ErrSilent) {
+		if err != nil || s.Nodes[0].Err != nil || !errors.Is(s.Nodes[1].Err, client.ErrSilent) {
 			t.Errorf("%+v, %v", s.Nodes, err)
 		}
 	})

@@ -117,7 +117,6 @@ func publicCalls() []publicCall {
 			}
 			return err
 		}},
-		{"level", allShards, func(ctx ctx, db db, _ string) error { return errorOf(private.Client(db).Level(ctx)) }},
 		{"Scan", allShards, func(ctx ctx, db db, _ string) error { return errorOf(db.Scan(ctx, client.ScanOptions{})) }},
 		{"Count", allShards, func(ctx ctx, db db, _ string) error { return errorOf(db.Count(ctx, "")) }},
 		{"DeletePrefix without a tag", allShards, func(ctx ctx, db db, _ string) error { return errorOf(db.DeletePrefix(ctx, "p")) }},

@@ -3,13 +3,8 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 
-	"github.com/anodekv/anode/internal/feature"
-	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/slots"
 )
 
 // Require lets the transaction commit only if a key has a version then. With the version 0, the key
@@ -53,39 +48,4 @@ func (t *Txn) Require(ctx context.Context, key string, version Version) error {
 		return nil
 	}
 	return t.failWrite(t.failBeforeCommit(ctx, t.order.last, newError(op, key, ErrConditionFailed, nil)))
-}
-
-// checkRequirements returns an error unless the shards of some requirements can evaluate them. An
-// older node would report a conflict, for ever.
-func checkRequirements(ctx context.Context, c *Client, l *slots.Layout, all []condition) error {
-	var below []wire.ShardID
-	for _, r := range all {
-		if g, owned := l.Of([]byte(r.key)); owned && !slices.Contains(below, g) && c.conn.Level(g) < feature.Gate {
-			below = append(below, g)
-		}
-	}
-	if len(below) == 0 {
-		return nil
-	}
-	// The client may not know their levels yet, or these may have risen.
-	slices.Sort(below)
-	if _, err := c.timestampAt(ctx, "commit", l, below); err != nil {
-		return err
-	}
-	for _, g := range below {
-		if level := c.conn.Level(g); level < feature.Gate {
-			return &Error{Op: "commit", Shard: int64(g), Kind: ErrUnsupported, Cause: fmt.Errorf("Require needs feature level %d, and the shard "+
-				"is at level %d: upgrade and start all its nodes, and check feature-level in their config files", feature.Gate, level)}
-		}
-	}
-	return nil
-}
-
-// blameLevel corrects the error of a commit with requirements that a leader has refused as
-// malformed. After a loss of data, a shard can be at a lower level than the client knows.
-func blameLevel(err error) {
-	if o, ok := errors.AsType[Obstacle](err); ok && o.Reason == txn.ReasonMalformed {
-		e, _ := asError(err)
-		e.Kind = ErrUnsupported
-	}
 }

@@ -38,14 +38,8 @@ func (s sender) sendIn(ctx context.Context, l *slots.Layout, b *buffer, writes b
 	if err := b.checkMoves(l); err != nil {
 		return err
 	}
-	if writes && b.hasRequired() {
-		err := checkRequirements(ctx, s.c, l, b.order.required)
-		if err != nil {
-			return err
-		}
-		if !b.hasWritten() {
-			s.stamp = nil
-		}
+	if writes && b.hasRequired() && !b.hasWritten() {
+		s.stamp = nil
 	}
 	k := s.c.conn.NewCall(conn.Commit)
 	k.Layout = l
@@ -55,9 +49,6 @@ func (s sender) sendIn(ctx context.Context, l *slots.Layout, b *buffer, writes b
 	}
 	b.addWork(k, writes)
 	sums, err := s.c.commit(ctx, k, "", s.stamp)
-	if writes && b.hasRequired() {
-		blameLevel(err)
-	}
 	if len(sums) > 0 {
 		b.setSums(l, sums)
 	}

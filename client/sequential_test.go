@@ -13,8 +13,6 @@ import (
 	"testing/synctest"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/feature"
-	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -69,12 +67,9 @@ func (s *sequential) call(ctx context.Context, tx *client.Txn, r *rand.Rand, key
 func programsRunInOrder(t *testing.T) (wrong string) {
 	before := map[string][]byte{"a": []byte("5"), "b": []byte("text"), "c": txn.Number(math.MaxInt64 - 1), "d": nil}
 	keys := slices.Sorted(maps.Keys(before))
-	for _, c := range []struct {
-		shards int
-		level  wire.Level
-	}{{1, feature.Newest}, {4, feature.Newest}, {4, feature.Oldest}} {
+	for _, shards := range []int{1, 4} {
 		synctest.Test(t, func(t *testing.T) {
-			db, ctx := newFakeAt(t, c.shards, c.level).open(), within(t, patience)
+			db, ctx := newFake(t, shards).open(), within(t, patience)
 			for seed := uint64(0); seed < 1000 && wrong == ""; seed++ {
 				must(t, errors.Join(db.Put(ctx, "a", before["a"]), db.Put(ctx, "b", before["b"]), db.Put(ctx, "c", before["c"]), db.Delete(ctx, "d")))
 				var s sequential
@@ -97,7 +92,7 @@ func programsRunInOrder(t *testing.T) (wrong string) {
 				got, _ := errors.AsType[*client.Error](err)
 				want := [][]byte{s.holds["a"], s.holds["b"], s.holds["c"], s.holds["d"]}
 				if !errors.Is(err, s.kind) || cmp.Or(got, &client.Error{}).Key != s.key || fmt.Sprint(after) != fmt.Sprint(want) {
-					wrong = fmt.Sprintf("%+v:%s leaves %q: %v, want %q: %v at %q", c, s.story, after, err, want, s.kind, s.key)
+					wrong = fmt.Sprintf("%d shards:%s leaves %q: %v, want %q: %v at %q", shards, s.story, after, err, want, s.kind, s.key)
 				}
 			}
 		})

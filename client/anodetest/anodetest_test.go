@@ -14,7 +14,6 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
-	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/server"
@@ -107,10 +106,19 @@ func TestMistakes(t *testing.T) {
 // A new shard rises in steps, the last of them after it has asked all others.
 func TestAClusterBeginsWithAllFeatures(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
-		db := anodetest.Start(t, anodetest.Nodes(nodes), anodetest.Shards(16)).Open(t)
-		level, err := private.Client(db).Level(within(t, time.Minute))
-		if err != nil || level != feature.Newest {
-			t.Errorf("%d nodes begin at level %d: %v", nodes, level, err)
+		m, err := client.OpenMonitor(t.Context(), anodetest.Start(t, anodetest.Nodes(nodes), anodetest.Shards(16)).Config())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer m.Close()
+		all, err := m.Status(t.Context())
+		if err != nil || all.Nodes[0].Err != nil {
+			t.Fatal(all, err)
+		}
+		for _, r := range all.Nodes[0].Replicas {
+			if r.Level != uint32(feature.Newest) {
+				t.Errorf("of %d nodes, shard %d begins at level %d", nodes, r.Shard, r.Level)
+			}
 		}
 	}
 }

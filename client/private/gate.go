@@ -12,7 +12,7 @@ var ErrRestoring = errors.New("closed by a restore")
 // one up.
 var ErrOtherRestore = errors.New("another restore has begun, or this one was given up")
 
-// Gates closes all shards for a restore, and opens them. They need the feature level Gate.
+// Gates closes all shards for a restore, and opens them.
 type Gates interface {
 	// LastRestore returns the highest number of a restore, and whether any shard is closed.
 	LastRestore(ctx context.Context) (number uint64, unfinished bool, err error)

@@ -34,8 +34,6 @@ type Cluster interface {
 	Dependents
 	// Env returns the process in which the client runs.
 	Env() env.Env
-	// Level returns the lowest feature level among the shards.
-	Level(ctx context.Context) (wire.Level, error)
 	// Layout returns what the client knows about the owners of the slots.
 	Layout() *slots.Layout
 	// Loading describes the replicas that load their data, and advance.

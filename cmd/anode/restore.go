@@ -195,7 +195,6 @@ func (r *restoreRun) write(file *dump.File, whole *dump.Summary) error {
 	}
 	return withAllKeys(r.cmd, func(ctx context.Context, db *client.Client, timeout time.Duration) error {
 		to := dump.Restore{DB: db, File: file, Whole: *whole, Timeout: timeout, Resume: r.resume, Progress: longProgress()}
-		to.Warn = func(text string) { printWarnings([]string{text}) }
 		valid := 0
 		if r.users {
 			to.Flags = "--users "

@@ -12,7 +12,6 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/private"
-	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -190,18 +189,4 @@ func TestResumeNeitherWritesToNorClosesAClusterInUse(t *testing.T) {
 	if last, _, err := private.Client(c.db).LastRestore(ctx); last != 1 || err != nil {
 		t.Errorf("the shards were closed %d times: %v", last, err)
 	}
-}
-
-func TestARestoreWarnsBelowTheLevelOfGates(t *testing.T) {
-	t.Parallel()
-	c := startWith(t, local.Config{Nodes: 1, Shards: 1, FeatureLevel: feature.Gate - 1})
-	r, warning := c.emptied()(), ""
-	r.Warn = func(text string) { warning = text }
-	if _, err := r.Run(t.Context()); err != nil || !strings.Contains(warning, "let no clients in") {
-		t.Fatalf("%v, warning %q", err, warning)
-	}
-	if err := private.Client(r.DB).SetGate(t.Context(), 1, true); !errors.Is(err, client.ErrUnsupported) {
-		t.Errorf("a call that needs a level above the pinned one: %v", err)
-	}
-	c.dump(false, "a", nil)
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/private"
-	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/printable"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn/slots"
@@ -36,8 +35,6 @@ type Restore struct {
 	Flags string
 	// Finish, if set, is called when all keys are written, before the shards open.
 	Finish func() error
-	// Warn, if set, is told that the shards cannot be closed.
-	Warn func(text string)
 
 	mu     sync.Mutex
 	counts Counts
@@ -91,8 +88,8 @@ func (r *Restore) whole(ctx context.Context) error {
 	if gates.wasClosed && !r.Resume {
 		return errUnfinished
 	}
-	// An open cluster with keys may be in use. Without gates, only the user can tell.
-	continues := r.Resume && (gates.wasClosed || !gates.exist())
+	// An open cluster with keys may be in use.
+	continues := r.Resume && gates.wasClosed
 	if !continues {
 		err = CheckEmpty(ctx, r.DB, r.Timeout)
 	}
@@ -101,10 +98,6 @@ func (r *Restore) whole(ctx context.Context) error {
 	}
 	if err != nil {
 		return err
-	}
-	if !gates.exist() && r.Warn != nil {
-		r.Warn(fmt.Sprintf("the cluster is at feature level %d, and closes its shards for a restore only from level %d on: "+
-			"let no clients in until the restore has ended", gates.level, feature.Gate))
 	}
 	if err := gates.close(ctx); err != nil {
 		return r.interrupted(ctx, err, true)
@@ -121,7 +114,7 @@ func (r *Restore) whole(ctx context.Context) error {
 		err = gates.open(ctx)
 	}
 	if err != nil && !errors.Is(err, errOtherDump) {
-		return r.interrupted(ctx, err, gates.exist())
+		return r.interrupted(ctx, err, true)
 	}
 	return err
 }
