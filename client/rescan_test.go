@@ -11,7 +11,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
-	"github.com/anodekv/anode/client/private/users"
+	"github.com/anodekv/anode/client/users"
 	"github.com/anodekv/anode/internal/auth/login"
 	"github.com/anodekv/anode/internal/auth/perm"
 	"github.com/anodekv/anode/internal/wire"

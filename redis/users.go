@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private/users"
+	"github.com/anodekv/anode/client/users"
 	"github.com/anodekv/anode/internal/auth/audit"
 	"github.com/anodekv/anode/internal/auth/login"
 	"github.com/anodekv/anode/internal/auth/perm"

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private/users"
+	"github.com/anodekv/anode/client/users"
 	"github.com/anodekv/anode/cmd/anode/internal/useradmin"
 	"github.com/anodekv/anode/internal/auth/login"
 	"github.com/anodekv/anode/internal/auth/perm"

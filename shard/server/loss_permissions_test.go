@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private/users"
+	"github.com/anodekv/anode/client/users"
 	"github.com/anodekv/anode/internal/auth/perm"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/internal/wire"

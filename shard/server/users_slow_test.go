@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private/users"
+	"github.com/anodekv/anode/client/users"
 	"github.com/anodekv/anode/shard/server"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private/users"
+	"github.com/anodekv/anode/client/users"
 	"github.com/anodekv/anode/internal/auth/login"
 	"github.com/anodekv/anode/internal/auth/perm"
 	"github.com/anodekv/anode/internal/wire"

@@ -11,7 +11,7 @@ import (
 func TestMutants(t *testing.T) {
 	for _, s := range scenarios {
 		if s.mutant != "" {
-			mutant.Catch(t, s.mutant, "a scenario of client/private/users", func() string { return play(t, s.play) })
+			mutant.Catch(t, s.mutant, "a scenario of client/users", func() string { return play(t, s.play) })
 		}
 	}
 }

@@ -1,6 +1,8 @@
 // Package users reads and writes the user records of a cluster. Every shard has its own copy of
 // them, and no transaction keeps the copies equal. None is needed: of two records of a credential,
 // everybody keeps the same one. The client must be an admin's, and have a login.
+//
+// The package is for the commands and the Redis server. It is not public, and may change.
 package users
 
 import (
