@@ -8,7 +8,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// This file implements private.Assumptions.
+// This file implements extra.Assumptions.
 
 func (t linkedTxn) Known(key string) bool {
 	e := t.find(key)

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/transport"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn/twopc"
@@ -185,7 +185,7 @@ var bystanders = []struct {
 			g.drop = func(f wire.Frame) bool { return bytes.Contains(f.Body, []byte("crowd")) }
 		})
 		s.crowd(client.WindowCalls, func(name string) error { return s.read(s.ctx, name, 0) })
-		return errors.Join(s.read(private.KeepAlive(within(s.t, time.Millisecond)), "lock", 0), s.bystander(time.Second))
+		return errors.Join(s.read(extra.KeepAlive(within(s.t, time.Millisecond)), "lock", 0), s.bystander(time.Second))
 	}},
 	{"bulk writes on a narrow link", "sizes-share-a-lane bytes-are-free", func(s *service) error {
 		const writers, valueBytes = 100, 50_000 // 2.5 s of the link

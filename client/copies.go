@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/client/internal/conn"
-	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/internal/env"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
@@ -31,7 +31,7 @@ type Copy struct {
 	hiddenPosition
 }
 
-type hiddenPosition = private.Position
+type hiddenPosition = extra.Position
 
 // Copies returns the shards that have no leader. For each it names the latest copy among the nodes
 // that answer. If there are such shards, Copies takes some seconds. [Client.SnapshotWith] reads the
@@ -58,7 +58,7 @@ func (c *Client) Copies(ctx context.Context) ([]Copy, error) {
 		if len(waiting) == 0 {
 			return copies, nil
 		}
-		private.ReportWaiting(ctx, waiting)
+		extra.ReportWaiting(ctx, waiting)
 	}
 }
 
@@ -86,7 +86,7 @@ func (c *Client) findCopies(ctx context.Context) ([]Copy, []replicaAt, error) {
 func (c *Client) copyOf(ctx context.Context, g wire.ShardID) (_ *Copy, silent []replicaAt, _ error) {
 	page := coordinator.Page{Shard: g, ScanRequest: txn.ScanRequest{Limit: 1, Linearizable: true}} // a leader may have just lost its followers
 	_, err := c.pageWithin(ctx, times.LeaderWait, page)
-	if err == nil || !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrDataLoss) || errors.Is(err, private.ErrRestoring) || ctx.Err() != nil {
+	if err == nil || !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrDataLoss) || errors.Is(err, extra.ErrRestoring) || ctx.Err() != nil {
 		return nil, nil, err
 	}
 	members := c.conn.Topology().Groups[g].Members
@@ -99,7 +99,7 @@ func (c *Client) copyOf(ctx context.Context, g wire.ShardID) (_ *Copy, silent []
 		page.Copy, page.Replica = true, wire.ReplicaID(r)
 		reply, err := c.pageWithin(ctx, times.CopyWait, page)
 		if errs[r] = err; err == nil && reply.At != (txn.Position{}) {
-			copies[r] = Copy{Node: members[r], Time: time.Unix(0, int64(reply.Time)), replica: page.Replica, hiddenPosition: private.At(reply.At)}
+			copies[r] = Copy{Node: members[r], Time: time.Unix(0, int64(reply.Time)), replica: page.Replica, hiddenPosition: extra.At(reply.At)}
 		}
 	})
 	for r, err := range errs {
@@ -110,7 +110,7 @@ func (c *Client) copyOf(ctx context.Context, g wire.ShardID) (_ *Copy, silent []
 			silent = append(silent, replicaAt{uint32(g), members[r]})
 		}
 	}
-	latest := slices.MaxFunc(copies, func(a, b Copy) int { return private.PositionOf(a).Compare(private.PositionOf(b)) })
+	latest := slices.MaxFunc(copies, func(a, b Copy) int { return extra.PositionOf(a).Compare(extra.PositionOf(b)) })
 	latest.Shard = uint32(g)
 	return &latest, silent, ctx.Err()
 }
@@ -193,7 +193,7 @@ func (c *cursor) readCopies() {
 			continue // the range has no keys there
 		}
 		s := &c.shards[i]
-		s.copyAt, s.more = private.PositionOf(held), s.more && held.Node != ""
+		s.copyAt, s.more = extra.PositionOf(held), s.more && held.Node != ""
 		s.next.Copy, s.next.Replica, s.next.Time, s.next.TimeOfDay = true, held.replica, 0, false
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/txn/coordinator"
 )
 
@@ -15,9 +15,9 @@ const fewPages, manyPages = 16, 100
 
 // firstPages has cursors with their first pages, by their queries without a limit. They never move:
 // a scan takes a copy, and its transaction validates what that has passed.
-type firstPages map[private.Query]*cursor
+type firstPages map[extra.Query]*cursor
 
-func (t linkedTxn) PrefetchPages(ctx context.Context, rest []private.Query, limit int) error {
+func (t linkedTxn) PrefetchPages(ctx context.Context, rest []extra.Query, limit int) error {
 	for n := fewPages; len(rest) > 0 && t.fetched < limit; {
 		part, before := rest[:min(n, len(rest))], t.fetched
 		if err := t.prefetchPages(ctx, part); err != nil && !hasKind(err, errMoved) {
@@ -29,20 +29,20 @@ func (t linkedTxn) PrefetchPages(ctx context.Context, rest []private.Query, limi
 	return nil
 }
 
-func (t linkedTxn) HasPage(q private.Query) (fetched, enough bool) {
+func (t linkedTxn) HasPage(q extra.Query) (fetched, enough bool) {
 	cur := t.bulk.firstPages[unlimited(q)]
 	return cur != nil, cur != nil && !slices.ContainsFunc(cur.shards, func(s shardCursor) bool {
 		return s.more && (q.Limit <= 0 || len(s.pairs) < q.Limit)
 	})
 }
 
-func unlimited(q private.Query) private.Query {
+func unlimited(q extra.Query) extra.Query {
 	q.Limit = 0
 	return q
 }
 
 // openCursor returns a cursor at the beginning of a query, with any prefetched pages.
-func (t *Txn) openCursor(ctx context.Context, q *private.Query) (cur *cursor, _ error) {
+func (t *Txn) openCursor(ctx context.Context, q *extra.Query) (cur *cursor, _ error) {
 	if err := t.check(ctx, "scan", ""); err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func (c *cursor) withLimitOf(other *cursor) *cursor {
 }
 
 // prefetchPages gives up if slots move meanwhile.
-func (t *Txn) prefetchPages(ctx context.Context, queries []private.Query) error {
+func (t *Txn) prefetchPages(ctx context.Context, queries []extra.Query) error {
 	var pages []coordinator.Page
 	var cursors []*cursor
 	layout, confirms := t.c.conn.Layout(), t.confirmsStep()

@@ -7,7 +7,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 )
 
 // A fork validates the reads and scans of its origin, and no later ones.
@@ -47,7 +47,7 @@ func TestForkLeavesALockedTimestamp(t *testing.T) {
 		if _, err := tx.GetAll(ctx, "a"); err != nil {
 			return err
 		}
-		if runs++; private.Txn(tx).Held() {
+		if runs++; extra.Txn(tx).Held() {
 			fork = tx.Fork()
 		}
 		if err := errors.Join(db.Put(ctx, "a", []byte{runs}), db.Put(ctx, "b", []byte{runs})); err != nil {

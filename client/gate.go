@@ -5,8 +5,8 @@ import (
 	"context"
 	"math"
 
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/client/internal/conn"
-	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/internal/env"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn/coordinator"
@@ -75,7 +75,7 @@ func (c linkedClient) setGate(ctx context.Context, call *conn.GateCall) (gate.Ga
 		return gate.Gate{}, c.failureOf(ctx, k, op, "")
 	}
 	if call.Restore != 0 && call.After != call.Wanted {
-		return call.After, private.ErrOtherRestore
+		return call.After, extra.ErrOtherRestore
 	}
 	return call.After, nil
 }

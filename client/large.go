@@ -9,14 +9,14 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/coordinator"
 	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/turn"
 )
 
-// This file implements [private.Large].
+// This file implements [extra.Large].
 
 const (
 	// entryBytes is about the memory of an entry until its transaction ends, without key and value.
@@ -29,8 +29,8 @@ const (
 
 // bulk is the part of a transaction that only the Redis server uses. Otherwise it is zero.
 type bulk struct {
-	meter private.Meter // see [private.Large.SetMeter]
-	// related is nil or the function of [private.Large.SetRelated].
+	meter extra.Meter // see [extra.Large.SetMeter]
+	// related is nil or the function of [extra.Large.SetRelated].
 	related func(key string) string
 	// smallReads counts the reads of a few keys. ahead is nil until they are many.
 	smallReads int
@@ -39,7 +39,7 @@ type bulk struct {
 	editable   editable
 }
 
-func (t linkedTxn) SetMeter(m private.Meter)                { t.bulk.meter = m }
+func (t linkedTxn) SetMeter(m extra.Meter)                  { t.bulk.meter = m }
 func (t linkedTxn) SetRelated(prefixOf func(string) string) { t.bulk.related = prefixOf }
 func (t linkedTxn) Held() bool                              { return t.contention.held }
 
@@ -202,7 +202,7 @@ func (o *ownTurn) addRelated(b *buffer, related func(key string) string) {
 	}
 }
 
-func (t linkedTxn) Stored(key string) (value []byte, origin private.Origin) {
+func (t linkedTxn) Stored(key string) (value []byte, origin extra.Origin) {
 	e := t.find(key)
 	// The position in an answer about the past says nothing.
 	if !t.readOnly || t.contention.held || t.at != 0 || e == nil || !e.found {

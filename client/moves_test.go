@@ -12,7 +12,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/testutil/mutant"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -143,7 +143,7 @@ var moveScenarios = []struct {
 		}
 		ensure(err == nil, err)
 		err = errors.Join(second(s.db.NowFor(s.ctx, s.key(1, "g"))), second(s.db.GetMulti(s.ctx, slices.Repeat(s.keys, 8)...)),
-			second(private.Client(s.db).ConfirmServing(s.ctx)))
+			second(extra.Client(s.db).ConfirmServing(s.ctx)))
 		ensure(err == nil, err)
 	}},
 }

@@ -5,14 +5,14 @@ import (
 	"context"
 	"iter"
 
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/txn"
 )
 
 // Counts and searches in a transaction. The shards look at the keys, and send only the result.
 
 // cursorOf returns a cursor at the beginning of a query.
-func (t *Txn) cursorOf(q *private.Query) (*cursor, error) {
+func (t *Txn) cursorOf(q *extra.Query) (*cursor, error) {
 	opts := ScanOptions(q.Scan)
 	filters := q.Searches && q.Value != "" && len(q.Value) <= txn.MaxEqualBytes
 	if q.Searches && !filters { // the limit counts only the keys that are found
@@ -29,8 +29,8 @@ func (t *Txn) cursorOf(q *private.Query) (*cursor, error) {
 	return cur, nil
 }
 
-func (t linkedTxn) Count(ctx context.Context, of private.Scan) (n int64, counted bool, err error) {
-	cur, err := t.openCursor(ctx, &private.Query{Scan: of, Counts: true})
+func (t linkedTxn) Count(ctx context.Context, of extra.Scan) (n int64, counted bool, err error) {
+	cur, err := t.openCursor(ctx, &extra.Query{Scan: of, Counts: true})
 	if err != nil {
 		return 0, false, err
 	}
@@ -48,9 +48,9 @@ func (t linkedTxn) Count(ctx context.Context, of private.Scan) (n int64, counted
 	return cur.count, true, nil
 }
 
-func (t linkedTxn) Search(ctx context.Context, in private.Scan, value []byte) iter.Seq2[string, error] {
+func (t linkedTxn) Search(ctx context.Context, in extra.Scan, value []byte) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
-		cur, err := t.openCursor(ctx, &private.Query{Scan: in, Searches: true, Value: string(value)})
+		cur, err := t.openCursor(ctx, &extra.Query{Scan: in, Searches: true, Value: string(value)})
 		if err == nil {
 			// The scan also shows the keys of the transaction, and is not always filtered.
 			_, err = t.walk(ctx, &ScanOptions{}, &scanPart{cursor: cur}, func(p Pair, _ error) bool {

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -67,7 +67,7 @@ func (t *Txn) Scan(ctx context.Context, opts ScanOptions) iter.Seq2[Pair, error]
 
 // scan yields the pairs of a range, with copies in place of their shards.
 func (t *Txn) scan(ctx context.Context, opts *ScanOptions, copies []Copy, yield func(Pair, error) bool) error {
-	cur, err := t.openCursor(ctx, &private.Query{Scan: *opts})
+	cur, err := t.openCursor(ctx, &extra.Query{Scan: *opts})
 	if err != nil {
 		return err
 	}

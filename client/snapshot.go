@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/client/internal/conn"
-	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/coordinator"
@@ -21,7 +21,7 @@ type Snapshot struct {
 	readTime
 	// copies replace the shards that have no leader.
 	copies []Copy
-	brief  bool // see [private.Brief]
+	brief  bool // see [extra.Brief]
 }
 
 // Snapshot returns a view of the database at the current timestamp. It contains everything that was
@@ -48,7 +48,7 @@ func (c *Client) SnapshotWith(ctx context.Context, copies []Copy) (*Snapshot, er
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{c: c, readTime: readTime{at: now.at.Time}, brief: private.IsBrief(ctx)}
+	s := &Snapshot{c: c, readTime: readTime{at: now.at.Time}, brief: extra.IsBrief(ctx)}
 	s.used()
 	return s, nil
 }

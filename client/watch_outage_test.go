@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/client/lock"
-	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/txn/slots"
 )
 
@@ -115,7 +115,7 @@ var watchOutageScenarios = []struct {
 		before := stampNow(p.t.(*testing.T), p.db)
 		p.strandReported()
 		// The stamp does not wait for the lock, but the read does.
-		now, err := p.db.Stamp(private.OnlySlots(p.in(100*time.Millisecond), slots.OfKey([]byte(key))))
+		now, err := p.db.Stamp(extra.OnlySlots(p.in(100*time.Millisecond), slots.OfKey([]byte(key))))
 		if err != nil {
 			return err
 		}

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/redis/internal/acl"
 	"github.com/anodekv/anode/redis/internal/command"
 	"github.com/anodekv/anode/redis/internal/encoding"
@@ -184,7 +184,7 @@ func (c *conn) readWatched(names [][]byte) error {
 	if c.watched == nil {
 		c.watched, c.watchedKeys = c.s.db.Begin(), map[string]bool{}
 		c.memory.watched.Release()
-		private.Txn(c.watched).SetMeter(&c.memory.watched)
+		extra.Txn(c.watched).SetMeter(&c.memory.watched)
 	}
 	var keys []string
 	for _, name := range names {
@@ -234,7 +234,7 @@ func (s *server) commitIfUnchanged(ctx context.Context, m *multi, fn func(contex
 	}
 	keys := slices.Collect(maps.Keys(m.watchedKeys))
 	return s.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
-		if err := private.Txn(tx).ReadVersions(ctx, keys); err != nil {
+		if err := extra.Txn(tx).ReadVersions(ctx, keys); err != nil {
 			return err
 		}
 		if err := s.checkWatched(ctx, m.watched); err != nil {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 )
 
 // A shard that is down should fail only the commands that need it. A batch whose commit has gone to
@@ -23,7 +23,7 @@ const moving = math.MaxUint32
 
 // ownerOf returns the shard of a key, or moving.
 func (s *server) ownerOf(key string) uint32 {
-	if g, ok := private.Client(s.db).Layout().Of([]byte(key)); ok {
+	if g, ok := extra.Client(s.db).Layout().Of([]byte(key)); ok {
 		return uint32(g)
 	}
 	return moving
@@ -89,7 +89,7 @@ func (s *server) ask(shard uint32, key string) *silence {
 	all.byShard[shard] = q
 	s.tasks.Go(func() {
 		if shard == moving {
-			q.err = private.Client(s.db).AwaitOwner(s.ctx, key)
+			q.err = extra.Client(s.db).AwaitOwner(s.ctx, key)
 		} else {
 			_, q.err = s.db.NowFor(s.ctx, key)
 		}

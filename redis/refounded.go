@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/redis/internal/fleet"
 )
@@ -24,7 +24,7 @@ func (s *server) watchCluster(ctx context.Context) error {
 		waiting, cancel := context.WithTimeout(ctx, s.cutOffAfter)
 		err := s.db.Ping(waiting)
 		cancel()
-		s.demands.follow(private.Client(s.db).RequiresEncryption(), s.connections)
+		s.demands.follow(extra.Client(s.db).RequiresEncryption(), s.connections)
 		if errors.Is(err, client.ErrRefounded) {
 			return err
 		}

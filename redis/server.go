@@ -26,7 +26,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/auth/audit"
 	"github.com/anodekv/anode/redis/internal/acl"
 	"github.com/anodekv/anode/redis/internal/budget"
@@ -196,7 +196,7 @@ func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config
 	s.hints = command.NewHints(memory.Limit() / cacheShare)
 	s.store.Replies = command.NewReplies(memory.Limit() / cacheShare)
 	s.demands.hasPassword, s.demands.log = cfg.Password != "", cfg.Log
-	s.demands.required.Store(private.Client(db).RequiresEncryption())
+	s.demands.required.Store(extra.Client(db).RequiresEncryption())
 	s.users.init(db)
 	s.stats.init()
 	s.keys.onRequest = onRequest

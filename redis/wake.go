@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/topology"
@@ -89,7 +89,7 @@ func (s *server) watchKey(key string) (stop func()) {
 	ws := &s.blocked.watches
 	i := slices.IndexFunc(ws.shared, func(w *sharedWatch) bool { return w.slots.HasKey([]byte(key)) })
 	if i < 0 {
-		layout := private.Client(s.db).Layout()
+		layout := extra.Client(s.db).Layout()
 		owner, known := layout.Of([]byte(key))
 		if ws.own < maxKeyWatches || !known {
 			slot := topology.SlotOf([]byte(key))
@@ -118,7 +118,7 @@ func (s *server) watchKey(key string) (stop func()) {
 // those of all keys in some slots. It asks only the owners of these slots: for each change that a
 // watch shows, all of its shards write a log entry.
 func (s *server) signalChanges(key string, of slots.Set) context.CancelFunc {
-	ctx, cancel := context.WithCancel(private.OnlySlots(s.ctx, of))
+	ctx, cancel := context.WithCancel(extra.OnlySlots(s.ctx, of))
 	s.tasks.Go(func() {
 		for ctx.Err() == nil {
 			s.signalUntilError(ctx, key, of)

@@ -10,7 +10,7 @@ import (
 	"github.com/anodekv/anode/bench/runner"
 	"github.com/anodekv/anode/bench/workload"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/auth/keyfile"
 )
 
@@ -89,7 +89,7 @@ func (m *Meter) open(ctx context.Context, connections int) error {
 			return err
 		}
 		if m.lab.state.Config.BatchCommands == 1 {
-			private.Client(db).CommitApart()
+			extra.Client(db).CommitApart()
 		}
 		m.dbs = append(m.dbs, db)
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/transport"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn/batch"
@@ -48,7 +48,7 @@ type process struct {
 	overheard overheard
 }
 
-var _ private.Simulated = (*process)(nil)
+var _ extra.Simulated = (*process)(nil)
 
 // open opens the client, however long that takes.
 func (p *process) open() {

@@ -10,7 +10,7 @@ import (
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/bench/check/programs"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/slots"
@@ -143,8 +143,8 @@ func (r *record) Used(u programs.Use) {
 }
 
 func (r *record) Seal(ctx context.Context, tx *client.Txn) error {
-	r.held = tx != nil && private.Txn(tx).Held()
-	r.uncommitted = tx != nil && private.Txn(tx).Uncommitted()
+	r.held = tx != nil && extra.Txn(tx).Held()
+	r.uncommitted = tx != nil && extra.Txn(tx).Uncommitted()
 	r.afterSeq = r.process.overheard.seq
 	r.early = r.process.coord.Stats().FastCommits
 	for _, receipt := range r.seal() {

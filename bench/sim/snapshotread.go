@@ -10,7 +10,7 @@ import (
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/bench/check/programs"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 )
@@ -114,7 +114,7 @@ func (h *historian) at(t txn.Timestamp) *client.Snapshot {
 // drawSnapshot prefers a time next to a move, while its source may have the keys.
 func (h *historian) drawSnapshot() *client.Snapshot {
 	m, w := &h.s.memory, h.s.w
-	layout := private.Client(h.DB).Layout()
+	layout := extra.Client(h.DB).Layout()
 	var moved txn.Timestamp
 	for g := range wire.ShardID(layout.Shards()) {
 		moved = max(moved, txn.Timestamp(layout.Entry(g).Changed))
@@ -139,7 +139,7 @@ func (h *historian) read(ctx context.Context, past *client.Snapshot, keys []stri
 	if err != nil || h.s.memory.void {
 		return nil, err
 	}
-	if private.Client(h.DB).Layout().ChangedSince(past.Time().UnixNano()) {
+	if extra.Client(h.DB).Layout().ChangedSince(past.Time().UnixNano()) {
 		h.s.c.situations[pastAcrossMove]++
 	}
 	return values, nil

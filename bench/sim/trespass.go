@@ -8,7 +8,7 @@ import (
 
 	"github.com/anodekv/anode/bench/check/programs"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/auth/perm"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
@@ -65,7 +65,7 @@ func (c *caller) promoteItself(ctx context.Context) {
 	own := *c.s.c.access.admin.wanted.Get(c.process.credential)
 	own.Admin = true
 	own.Version += 1000
-	users := private.Client(c.DB)
+	users := extra.Client(c.DB)
 	shards, err := users.ConfirmServing(ctx)
 	if err == nil {
 		err = cmp.Or(users.Encrypts(), users.Set(ctx, shards[c.Rand.IntN(len(shards))], []perm.Encoded{own.Encoded()}))

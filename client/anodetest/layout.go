@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/txn/slots"
 )
 
@@ -24,7 +24,7 @@ type layouts struct {
 func (l *layouts) await(ctx context.Context, t testing.TB, db *client.Client) {
 	t.Helper()
 	unknown := func(f slots.Entry) bool {
-		known := private.Client(db).Layout().Entry(f.Shard)
+		known := extra.Client(db).Layout().Entry(f.Shard)
 		return known.Version < f.Version || f.Removed && !known.Removed
 	}
 	for slices.ContainsFunc(l.latest, unknown) {

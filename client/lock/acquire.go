@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 )
 
 // Acquire waits for the lock with a name, and then renews it until [Lock.Release]. The context only
@@ -49,7 +49,7 @@ func acquire(ctx context.Context, db *client.Client, name string, ttl time.Durat
 		err = fmt.Errorf("%w: the time to live is %v, and must be at least %v", client.ErrInvalid, ttl, minTTL)
 	}
 	if err == nil {
-		err = private.Client(db).Observe(ctx, "lock", name, func(observed context.Context) (err error) {
+		err = extra.Client(db).Observe(ctx, "lock", name, func(observed context.Context) (err error) {
 			l, err = persist(observed, func() *place { return newPlace(ctx, db, at, ttl) }, obtain)
 			return err
 		})

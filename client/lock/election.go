@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/env"
 )
 
@@ -33,7 +33,7 @@ func Campaign(ctx context.Context, db *client.Client, name, candidate string, tt
 		if !goesOn {
 			return err
 		}
-		if !env.Sleep(ctx, private.Client(db).Env(), retryPause) {
+		if !env.Sleep(ctx, extra.Client(db).Env(), retryPause) {
 			return ctx.Err()
 		}
 	}

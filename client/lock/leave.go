@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/env"
 )
 
@@ -94,7 +94,7 @@ func (p *place) vacate(ctx context.Context) (length int64, _ error) {
 	}
 	blind := p.owns.Load()
 	for sure := true; ; blind = false {
-		length, whole, err := p.deleteOwn(private.Impatient(ctx), blind)
+		length, whole, err := p.deleteOwn(extra.Impatient(ctx), blind)
 		if err == nil {
 			p.removal.late.Store(sure && !whole)
 			return length, nil

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/env"
 )
 
@@ -54,19 +54,19 @@ type place struct {
 
 // newPlace returns a place that is not in the queue yet. It must be left.
 func newPlace(ctx context.Context, db *client.Client, at keys, ttl time.Duration) *place {
-	p := &place{db: db, env: private.Client(db).Env(), at: at, ttl: ttl, removal: removal{done: make(chan struct{})}}
+	p := &place{db: db, env: extra.Client(db).Env(), at: at, ttl: ttl, removal: removal{done: make(chan struct{})}}
 	secret := env.Secret(p.env)
 	p.id = base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(secret[:16])
 
 	held, endHeld := context.WithCancelCause(context.WithoutCancel(ctx))
-	background, endBackground := context.WithCancel(private.KeepAlive(context.Background()))
+	background, endBackground := context.WithCancel(extra.KeepAlive(context.Background()))
 	p.held, p.background = held, background
 	p.end = func(cause error) {
 		endHeld(cause)
 		endBackground()
 	}
 
-	closing, detach := private.Client(db).Attach()
+	closing, detach := extra.Client(db).Attach()
 	stop := p.env.AfterFunc(closing, func() { p.end(fmt.Errorf("%w: %w", ErrLost, context.Cause(closing))) })
 	p.closing = closing
 	p.detach = func() {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/env"
 )
 
@@ -46,7 +46,7 @@ func (p *place) advance(ctx context.Context) (token client.Stamp, err error) {
 		before, ahead, err := p.before(ctx, from)
 		if err == nil && before == "" {
 			var owner int64
-			token, owner, err = p.take(private.Impatient(ctx))
+			token, owner, err = p.take(extra.Impatient(ctx))
 			p.noteBlocked(err)
 			if owner == 0 {
 				p.owns.Store(err == nil)

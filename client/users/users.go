@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/auth/perm"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn/coordinator/times"
@@ -50,7 +50,7 @@ func (e *ShardsError) Unwrap() []error { return e.Failed }
 // Reader reads the records again and again. That takes one small request for each shard while they
 // do not change. Only one goroutine may use it.
 type Reader struct {
-	cluster private.Users
+	cluster extra.Users
 	shards  []perm.Table // as they were last read
 	merged  perm.Table
 	// patience is how much longer than the first shard the others may take.
@@ -58,9 +58,9 @@ type Reader struct {
 }
 
 // NewReader returns a reader that has read nothing.
-func NewReader(c *client.Client) *Reader { return newReader(private.Client(c)) }
+func NewReader(c *client.Client) *Reader { return newReader(extra.Client(c)) }
 
-func newReader(c private.Users) *Reader {
+func newReader(c extra.Users) *Reader {
 	return &Reader{cluster: c, patience: times.LeaderWait}
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/auth/perm"
 	"github.com/anodekv/anode/internal/wire"
 )
@@ -28,10 +28,10 @@ const settleWait = time.Duration(perm.ConfirmedFor + perm.ConfirmedFor/50)
 // After a [*ShardsError], some shards may have the records, and the others get them by themselves
 // when they work again. Write waits for a shard until the context ends.
 func Write(ctx context.Context, c *client.Client, records ...perm.Record) error {
-	return write(ctx, private.Client(c), records)
+	return write(ctx, extra.Client(c), records)
 }
 
-func write(ctx context.Context, c private.Users, records []perm.Record) error {
+func write(ctx context.Context, c extra.Users, records []perm.Record) error {
 	for i := range records {
 		if err := records[i].Check(); err != nil {
 			return err

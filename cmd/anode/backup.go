@@ -18,7 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/cmd/anode/internal/backup"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/internal/wait"
@@ -220,7 +220,7 @@ func (r *backupRun) timestamp(ctx context.Context) (time.Time, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.reach.Timeout)
 	defer cancel()
-	s, err := r.db.Snapshot(private.Brief(ctx))
+	s, err := r.db.Snapshot(extra.Brief(ctx))
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
@@ -65,7 +65,7 @@ func writeLastTimestamps(ctx context.Context, node *server.Node, keys wire.Keys)
 	defer db.Close()
 	// Only the second one lets a journal show that the first one and earlier outcomes are chosen.
 	for range 2 {
-		s, err := db.Snapshot(private.Brief(ctx))
+		s, err := db.Snapshot(extra.Brief(ctx))
 		if err != nil {
 			return err
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/cmd/anode/internal/dump"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
@@ -57,8 +57,8 @@ func leaveClosed(t *testing.T, cluster *anodetest.Cluster) {
 	db, err := client.Open(t.Context(), cluster.Config())
 	succeeds(t, err)
 	defer db.Close()
-	last, _, err := private.Client(db).LastRestore(t.Context())
-	succeeds(t, err, private.Client(db).SetGate(t.Context(), last+1, true))
+	last, _, err := extra.Client(db).LastRestore(t.Context())
+	succeeds(t, err, extra.Client(db).SetGate(t.Context(), last+1, true))
 }
 
 func TestDumpAndRestore(t *testing.T) {

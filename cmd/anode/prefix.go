@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/cmd/anode/internal/statement"
 )
 
@@ -54,7 +54,7 @@ func deletePrefixes(ctx context.Context, cmd *cobra.Command, db *client.Client, 
 	total := 0
 	for _, prefix := range prefixes {
 		before := total
-		err := private.Client(db).DeleteInSteps(ctx, prefix, timeout, func(keys int) {
+		err := extra.Client(db).DeleteInSteps(ctx, prefix, timeout, func(keys int) {
 			total += keys
 			fmt.Fprintf(progressWriter(), "%d keys\r", total)
 		})

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/shard/server"
@@ -170,9 +170,9 @@ func copiesDuringAStart(t *testing.T) string {
 		release()
 		s.nodes["n0"] = <-started
 	}()
-	s.eventually("n0 reports its load", func() bool { return len(private.Client(s.db).Loading(t.Context())) == 1 })
+	s.eventually("n0 reports its load", func() bool { return len(extra.Client(s.db).Loading(t.Context())) == 1 })
 	var progress []string
-	copies, err := s.db.Copies(private.WithWaiting(within(t, patience), func(replicas []string) {
+	copies, err := s.db.Copies(extra.WithWaiting(within(t, patience), func(replicas []string) {
 		progress = append(progress, replicas...)
 		release()
 	}))

@@ -9,7 +9,7 @@ import (
 
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/env"
 )
 
@@ -117,8 +117,8 @@ func (w *Worker) wanderByHand(ctx context.Context) {
 func (t Tx) roam(ctx context.Context) error {
 	steps := []func(context.Context) error{t.readMember, t.readMember, t.readMember, t.scanMembers}
 	if t.w.Chance(0.15) {
-		private.Txn(t.Txn).SetMeter(boundless{})
-		private.Txn(t.Txn).SetRelated(func(string) string { return t.w.Keys.Key(Set, 0) + "/" })
+		extra.Txn(t.Txn).SetMeter(boundless{})
+		extra.Txn(t.Txn).SetRelated(func(string) string { return t.w.Keys.Key(Set, 0) + "/" })
 		steps = []func(context.Context) error{t.probeMembers, t.guessMember, t.scanPrefetched, t.countMember}
 	}
 	for range 1 + t.w.Rand.IntN(3) {
@@ -191,7 +191,7 @@ func (boundless) Add(int) error { return nil }
 func (t Tx) probeMembers(ctx context.Context) error {
 	keys := []string{t.w.anyMember(), t.w.anyMember()}
 	t.Record.Used(Use{Kind: UseRead, Keys: keys})
-	exist, err := private.Txn(t.Txn).Exist(ctx, keys)
+	exist, err := extra.Txn(t.Txn).Exist(ctx, keys)
 	if err != nil {
 		return err
 	}
@@ -207,7 +207,7 @@ func (t Tx) probeMembers(ctx context.Context) error {
 // guessMember assumes that a key is absent, and then finds out.
 func (t Tx) guessMember(ctx context.Context) error {
 	key := t.w.anyMember()
-	tx := private.Txn(t.Txn)
+	tx := extra.Txn(t.Txn)
 	t.Record.Used(Use{Kind: UseRead, Keys: []string{key}})
 	if !tx.Known(key) {
 		tx.Assume(key, nil)
@@ -225,8 +225,8 @@ func (t Tx) guessMember(ctx context.Context) error {
 func (t Tx) scanPrefetched(ctx context.Context) error {
 	o, universe := t.w.anyScan()
 	t.Record.Used(Use{Kind: UseScan, Prefix: o.Prefix})
-	if fetched, _ := private.Txn(t.Txn).HasPage(private.Query{Scan: o}); !fetched {
-		if err := private.Txn(t.Txn).PrefetchPages(ctx, []private.Query{{Scan: o}}, prefetchBytes); err != nil {
+	if fetched, _ := extra.Txn(t.Txn).HasPage(extra.Query{Scan: o}); !fetched {
+		if err := extra.Txn(t.Txn).PrefetchPages(ctx, []extra.Query{{Scan: o}}, prefetchBytes); err != nil {
 			return err
 		}
 	}
@@ -239,7 +239,7 @@ func (t Tx) countMember(ctx context.Context) error {
 	key := t.w.anyMember()
 	prefix := key[:strings.LastIndex(key, "/")+1]
 	t.Record.Used(Use{Kind: UseScan, Prefix: prefix})
-	n, counted, err := private.Txn(t.Txn).Count(ctx, private.Scan{Prefix: prefix, Start: key, End: key + "\x00"})
+	n, counted, err := extra.Txn(t.Txn).Count(ctx, extra.Scan{Prefix: prefix, Start: key, End: key + "\x00"})
 	if counted && n == 0 {
 		t.Record.Op(check.Read(key, check.Absent))
 	}

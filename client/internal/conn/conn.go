@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/baseport"
 	"github.com/anodekv/anode/internal/env"
 	"github.com/anodekv/anode/internal/serial"
@@ -119,7 +119,7 @@ func Start(d *Discovery) *Conn {
 func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() tapir.Keys, cachedBytes func() int, pending *serial.Table[Call]) *batch.Coordinator {
 	e := d.Env()
 	build := batch.New
-	if conn, ok := d.Socket.(private.Simulated); ok {
+	if conn, ok := d.Socket.(extra.Simulated); ok {
 		build = conn.NewCoordinator
 	}
 	_, cuts := d.Socket.(transport.GSOBatchFinder)

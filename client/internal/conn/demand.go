@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn/coordinator"
 	"github.com/anodekv/anode/txn/slots"
@@ -49,7 +49,7 @@ const (
 	continues            // its transaction has a turn, or reads that become outdated
 	awaitsIteration
 	awaitsChanges
-	keepsAlive // see [private.KeepAlive]
+	keepsAlive // see [extra.KeepAlive]
 )
 
 type size uint8
@@ -95,7 +95,7 @@ func (k *Call) findPurpose(ctx context.Context) purpose {
 	switch {
 	case k.kind == Watch && k.Round[0].Need == 0:
 		return awaitsChanges
-	case private.KeepsAlive(ctx):
+	case extra.KeepsAlive(ctx):
 		return keepsAlive
 	case k.kind == Turn && !k.InTurn:
 		return awaitsIteration

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/redis/internal/acl"
 	"github.com/anodekv/anode/redis/internal/budget"
 	"github.com/anodekv/anode/redis/internal/encoding"
@@ -178,7 +178,7 @@ func (c *call) exist(keys ...string) []bool {
 		c.require(acl.Read, key)
 	}
 	c.guess(keys)
-	found, err := private.Txn(c.tx).Exist(c.ctx, keys)
+	found, err := extra.Txn(c.tx).Exist(c.ctx, keys)
 	check(err)
 	c.countLookups(len(keys), existing(found))
 	return found

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/redis/internal/encoding"
 )
@@ -126,7 +126,7 @@ func (cl *cleaner) pass(ctx context.Context) error {
 // orphans returns the collections without a root. It reads owner keys and roots at one moment,
 // because RENAME changes both.
 func (cl *cleaner) orphans(ctx context.Context, owners []string) (orphans []encoding.ID, err error) {
-	snapshot, err := cl.db.Snapshot(private.Brief(ctx))
+	snapshot, err := cl.db.Snapshot(extra.Brief(ctx))
 	if err != nil {
 		return nil, err
 	}

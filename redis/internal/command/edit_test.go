@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/auth/audit"
 	"github.com/anodekv/anode/internal/auth/perm"
 	"github.com/anodekv/anode/redis/internal/acl"
@@ -22,7 +22,7 @@ func (unlimited) Add(int) error { return nil }
 func (h *harness) metered() *client.Txn {
 	tx := h.db.Begin()
 	h.t.Cleanup(tx.Rollback)
-	private.Txn(tx).SetMeter(unlimited{})
+	extra.Txn(tx).SetMeter(unlimited{})
 	return tx
 }
 

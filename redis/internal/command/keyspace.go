@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/redis/internal/acl"
 	"github.com/anodekv/anode/redis/internal/encoding"
 )
@@ -37,9 +37,9 @@ func (c *call) scanner() (scan scanFunc, done func()) {
 	if c.tx != nil {
 		return c.tx.Scan, func() {}
 	}
-	snapshot, err := c.store.db.Snapshot(private.Brief(c.ctx))
+	snapshot, err := c.store.db.Snapshot(extra.Brief(c.ctx))
 	check(err)
-	return snapshot.Scan, private.Client(c.store.db).KeepVersions(snapshot.Time())
+	return snapshot.Scan, extra.Client(c.store.db).KeepVersions(snapshot.Time())
 }
 
 // keyspace returns the keys in a range of the database that the user may read. Only these count
@@ -177,7 +177,7 @@ func dbsize(c *call) {
 		c.w.Int(total)
 		return
 	}
-	total, counted, err := private.Txn(c.tx).Count(c.ctx, private.Scan(wholeDatabase(c.db)))
+	total, counted, err := extra.Txn(c.tx).Count(c.ctx, extra.Scan(wholeDatabase(c.db)))
 	check(err)
 	if !counted {
 		for range c.keyspace("", client.ScanOptions{KeysOnly: true}) {
@@ -231,7 +231,7 @@ func keysOf(pairs iter.Seq2[client.Pair, error]) (keys []string, err error) {
 // the whole time.
 func (s *Store) eachPage(ctx context.Context, opts client.ScanOptions, fn func(keys []string) error) error {
 	for opts.Limit, opts.KeysOnly = pageKeys+1, true; ; {
-		snapshot, err := s.db.Snapshot(private.Brief(ctx))
+		snapshot, err := s.db.Snapshot(extra.Brief(ctx))
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/redis/internal/encoding"
 )
 
@@ -74,8 +74,8 @@ func (cl *cleaner) deleteOutside(ctx context.Context, id encoding.ID, name strin
 	tx, memory := cl.db.Begin(), cl.Budget.Account()
 	defer memory.Release()
 	defer tx.Rollback()
-	private.Txn(tx).SetMeter(&memory)
-	if _, err := private.Txn(tx).Exist(ctx, keys); err != nil {
+	extra.Txn(tx).SetMeter(&memory)
+	if _, err := extra.Txn(tx).Exist(ctx, keys); err != nil {
 		return err
 	}
 	first, end, err := cl.boundsOf(ctx, id, name)

@@ -5,14 +5,14 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 )
 
 // This file asks the shards for ranges of the elements of a collection.
 
 // rangeOf returns the scan of the elements from start up to end. A limit of 0 is none.
-func (o *collection) rangeOf(start, end string, reverse bool, limit int64) private.Scan {
-	return private.Scan{
+func (o *collection) rangeOf(start, end string, reverse bool, limit int64) extra.Scan {
+	return extra.Scan{
 		Prefix: o.prefix, Start: o.elementKey(start), End: o.elementKey(end),
 		Reverse: reverse, Limit: int(min(limit, math.MaxInt32)),
 	}
@@ -26,7 +26,7 @@ func (o *collection) scan(start, end string, reverse bool, limit int64) iter.Seq
 		}
 		opts := o.rangeOf(start, end, reverse, limit)
 		opts.KeysOnly = o.namesOnly
-		o.c.rehearseScan(private.Query{Scan: opts})
+		o.c.rehearseScan(extra.Query{Scan: opts})
 		for pair, err := range o.pairs(opts) {
 			check(err)
 			if !yield(pair.Key[len(o.prefix):], pair.Value) {
@@ -37,16 +37,16 @@ func (o *collection) scan(start, end string, reverse bool, limit int64) iter.Seq
 }
 
 // prefetch fetches the first pages of several scans in one round trip.
-func (o *collection) prefetch(scans ...private.Scan) {
+func (o *collection) prefetch(scans ...extra.Scan) {
 	if !o.stored || o.preloaded() {
 		return
 	}
-	tx := private.Txn(o.c.tx)
-	queries := make([]private.Query, len(scans))
+	tx := extra.Txn(o.c.tx)
+	queries := make([]extra.Query, len(scans))
 	for i, scan := range scans {
 		queries[i].Scan = scan
 	}
-	queries = slices.DeleteFunc(queries, func(q private.Query) bool {
+	queries = slices.DeleteFunc(queries, func(q extra.Query) bool {
 		fetched, _ := tx.HasPage(q)
 		return fetched
 	})
@@ -67,18 +67,18 @@ func (z sortedSet) countAtShard(in interval) (n int64, counted bool) {
 		return 0, false
 	}
 	of := z.rangeOf(in.start, in.end, false, 0)
-	z.c.rehearseScan(private.Query{Scan: of, Counts: true})
-	n, counted, err := private.Txn(z.c.tx).Count(z.c.ctx, of)
+	z.c.rehearseScan(extra.Query{Scan: of, Counts: true})
+	n, counted, err := extra.Txn(z.c.tx).Count(z.c.ctx, of)
 	check(err)
 	return n, counted
 }
 
 // suffixesWith returns the suffixes of those elements of a scan that have a value. The limit of the
 // scan only says how many of them the caller will probably take.
-func (o *collection) suffixesWith(value []byte, in private.Scan) iter.Seq[string] {
+func (o *collection) suffixesWith(value []byte, in extra.Scan) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		o.c.rehearseScan(private.Query{Scan: in, Searches: true, Value: string(value)})
-		for key, err := range private.Txn(o.c.tx).Search(o.c.ctx, in, value) {
+		o.c.rehearseScan(extra.Query{Scan: in, Searches: true, Value: string(value)})
+		for key, err := range extra.Txn(o.c.tx).Search(o.c.ctx, in, value) {
 			check(err)
 			if !yield(key[len(o.prefix):]) {
 				return

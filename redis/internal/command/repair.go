@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/redis/internal/encoding"
 )
@@ -40,7 +40,7 @@ func (s *Store) shardGenerations(ctx context.Context) (string, error) {
 	text := stamp.String()
 	// A stamp leaves out a shard that has lost data and has then given all its slots away. The
 	// version of such a shard has its generation.
-	layout := private.Client(s.db).Layout()
+	layout := extra.Client(s.db).Layout()
 	for g := range wire.ShardID(layout.Shards()) {
 		if f := layout.Entry(g); len(f.Slots) == 0 && f.Version.Generation() > 0 {
 			text += fmt.Sprintf(",%d:%d", uint32(g), uint32(f.Version.Generation()))
@@ -92,7 +92,7 @@ type foundRoot struct {
 
 // repairFrom repairs the owner keys of the roots from a key on, as far as one snapshot read lasts.
 func (cl *cleaner) repairFrom(ctx context.Context, start string, disputed map[uint64]bool) (reached string, err error) {
-	snapshot, err := cl.db.Snapshot(private.Brief(ctx))
+	snapshot, err := cl.db.Snapshot(extra.Brief(ctx))
 	if err != nil {
 		return start, err
 	}

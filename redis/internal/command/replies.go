@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/redis/internal/encoding"
 	"github.com/anodekv/anode/redis/internal/resp"
 )
@@ -107,7 +107,7 @@ func (r *Replies) repeat(c *call, cmd *Command) bool {
 // does not vouch for its elements.
 func originsOf(tx *client.Txn, keys []string) (origins []byte) {
 	for _, key := range keys {
-		value, origin := private.Txn(tx).Stored(key)
+		value, origin := extra.Txn(tx).Stored(key)
 		if value == nil {
 			return nil
 		}

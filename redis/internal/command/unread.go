@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/redis/internal/acl"
 	"github.com/anodekv/anode/redis/internal/encoding"
 	"github.com/anodekv/anode/redis/internal/resp"
@@ -90,10 +90,10 @@ func (u *Unread) Add(key string, s Step, w *resp.Writer) {
 // the commands must be retried with reads, which find the right error for each.
 func (u *Unread) Write(ctx context.Context, tx *client.Txn) error {
 	for key, total := range u.totals {
-		if private.Txn(tx).Known(key) {
+		if extra.Txn(tx).Known(key) {
 			return errUsedOtherwise
 		}
-		if err := private.Txn(tx).Operate(ctx, key, total.write()); err != nil {
+		if err := extra.Txn(tx).Operate(ctx, key, total.write()); err != nil {
 			return err
 		}
 	}

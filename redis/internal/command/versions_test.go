@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/redis/internal/encoding"
 )
 
@@ -54,20 +54,20 @@ func (s versionScenario) run(h *harness) (wrong string) {
 	root, _ := encoding.DecodeRoot(value)
 	h.run("del l")
 
-	before := private.Client(h.db).Readers()
+	before := extra.Client(h.db).Readers()
 	s.play(h, newCleaner(h.Store), root.ID)
-	if private.Client(h.db).Readers() > before {
+	if extra.Client(h.db).Readers() > before {
 		return "a reader has outlived " + s.name
 	}
 	return ""
 }
 
 func versionsBetweenRanges(h *harness) (wrong string) {
-	before := private.Client(h.db).Readers()
+	before := extra.Client(h.db).Readers()
 	c := &call{store: h.Store, ctx: h.t.Context()}
 	_, done := c.scanner()
 	defer done()
-	if private.Client(h.db).Readers() <= before {
+	if extra.Client(h.db).Readers() <= before {
 		return "no versions are kept for the next range of a scan"
 	}
 	return ""

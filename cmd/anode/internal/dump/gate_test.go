@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/private"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -69,7 +69,7 @@ func (c *resharded) wantClosed(when string) {
 		errs = append(errs, err, c.db.Put(ctx, movedKey(i), nil))
 	}
 	for i, err := range errs {
-		if !errors.Is(err, private.ErrRestoring) || !errors.Is(err, client.ErrUnavailable) {
+		if !errors.Is(err, extra.ErrRestoring) || !errors.Is(err, client.ErrUnavailable) {
 			c.t.Fatalf("%s, call %d: %v", when, i, err)
 		}
 	}
@@ -186,7 +186,7 @@ func TestResumeNeitherWritesToNorClosesAClusterInUse(t *testing.T) {
 			t.Fatal("the erased key:", err)
 		}
 	}
-	if last, _, err := private.Client(c.db).LastRestore(ctx); last != 1 || err != nil {
+	if last, _, err := extra.Client(c.db).LastRestore(ctx); last != 1 || err != nil {
 		t.Errorf("the shards were closed %d times: %v", last, err)
 	}
 }

@@ -1,6 +1,6 @@
-// Package private gives the Redis server and the commands those calls of the SDK that programs must
+// Package extra gives the Redis server and the commands those calls of the SDK that programs must
 // not rely on.
-package private
+package extra
 
 import (
 	"context"

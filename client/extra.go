@@ -3,13 +3,13 @@ package client
 import (
 	"time"
 
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/client/internal/conn"
-	"github.com/anodekv/anode/client/private"
 	"github.com/anodekv/anode/internal/env"
 	"github.com/anodekv/anode/txn"
 )
 
-// These types have the methods that package private describes. Each holds only a pointer, so that
+// These types have the methods that package extra describes. Each holds only a pointer, so that
 // it becomes an interface without an allocation.
 type (
 	linkedClient struct{ *Client }
@@ -17,10 +17,10 @@ type (
 )
 
 func init() {
-	private.Client = func(db interface{ EarlyCommits() (early, sent uint64) }) private.Cluster {
+	extra.Client = func(db interface{ EarlyCommits() (early, sent uint64) }) extra.Cluster {
 		return linkedClient{db.(*Client)}
 	}
-	private.Txn = func(tx interface{ Sum(key string) int64 }) private.Transaction { return linkedTxn{tx.(*Txn)} }
+	extra.Txn = func(tx interface{ Sum(key string) int64 }) extra.Transaction { return linkedTxn{tx.(*Txn)} }
 }
 
 func (c linkedClient) Env() env.Env { return c.env }
