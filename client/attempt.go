@@ -39,7 +39,7 @@ func (c *Client) newAttempt(ctx context.Context, last *Txn, readOnly bool, o *op
 	if last != nil {
 		both.attempt.contender = last.contention.attempt.contender
 	}
-	return &both.tx
+	return both.tx.linked()
 }
 
 // Value adds the value for outerRank to those of the caller's context.

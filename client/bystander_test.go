@@ -185,7 +185,8 @@ var bystanders = []struct {
 			g.drop = func(f wire.Frame) bool { return bytes.Contains(f.Body, []byte("crowd")) }
 		})
 		s.crowd(client.WindowCalls, func(name string) error { return s.read(s.ctx, name, 0) })
-		return errors.Join(s.read(extra.KeepAlive(within(s.t, time.Millisecond)), "lock", 0), s.bystander(time.Second))
+		read := func(ctx context.Context, tx *client.Txn) error { return second(tx.GetAll(ctx, s.keyAt(0, "lock"))) }
+		return errors.Join(extra.Of(s.db).KeepAlive().View(within(s.t, time.Millisecond), read), s.bystander(time.Second))
 	}},
 	{"bulk writes on a narrow link", "sizes-share-a-lane bytes-are-free", func(s *service) error {
 		const writers, valueBytes = 100, 50_000 // 2.5 s of the link

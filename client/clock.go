@@ -49,7 +49,7 @@ func (c *Client) askTime(ctx context.Context, op, key string) (*conn.ShardClock,
 func touchAny(ctx context.Context, c *Client, op Op) (err error) {
 	for wait, waited := time.Duration(times.FirstTouchWait), true; waited; wait = min(2*wait, times.LongestTouchWait) {
 		waited = false
-		for _, g := range (linkedClient{c}).Serving() {
+		for _, g := range (clientExtras{c}).Serving() {
 			step, cancel := c.env.WithTimeout(ctx, wait)
 			err = c.touch(step, op, c.conn.Layout(), false, g)
 			waited = waited || step.Err() != nil || hasKind(err, errMoved)

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/client/internal/conn"
 	"github.com/anodekv/anode/internal/env"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/coordinator"
 	"github.com/anodekv/anode/txn/coordinator/times"
+	"github.com/anodekv/anode/txn/gate"
 	"github.com/anodekv/anode/txn/slots"
 )
 
@@ -28,10 +28,11 @@ type Copy struct {
 	Time time.Time
 
 	replica wire.ReplicaID
-	hiddenPosition
+	at      txn.Position // of that write
 }
 
-type hiddenPosition = extra.Position
+// PositionOf returns the position of the last write in a copy.
+func (clientExtras) PositionOf(c Copy) txn.Position { return c.at }
 
 // Copies returns the shards that have no leader. For each it names the latest copy among the nodes
 // that answer. If there are such shards, Copies takes some seconds. [Client.SnapshotWith] reads the
@@ -41,13 +42,19 @@ type hiddenPosition = extra.Position
 // with [ErrUnavailable] if a node runs, but its replica neither answers nor advances for 30 s. With
 // [Config].Conn it cannot ask the nodes, and takes a silent replica for one that is down.
 func (c *Client) Copies(ctx context.Context) ([]Copy, error) {
+	return clientExtras{c}.CopiesReporting(ctx, func([]string) {})
+}
+
+// CopiesReporting is [Client.Copies]. While it waits for replicas, it calls report now and then
+// with a description of each.
+func (c clientExtras) CopiesReporting(ctx context.Context, report func(replicas []string)) ([]Copy, error) {
 	awaited := awaitedReplicas{}
 	for {
 		copies, silent, err := c.findCopies(ctx)
 		if err != nil || len(silent) == 0 {
 			return copies, err
 		}
-		reports, err := askNodes(ctx, c, silent)
+		reports, err := askNodes(ctx, c.Client, silent)
 		if err != nil {
 			return nil, err
 		}
@@ -58,7 +65,7 @@ func (c *Client) Copies(ctx context.Context) ([]Copy, error) {
 		if len(waiting) == 0 {
 			return copies, nil
 		}
-		extra.ReportWaiting(ctx, waiting)
+		report(waiting)
 	}
 }
 
@@ -86,7 +93,7 @@ func (c *Client) findCopies(ctx context.Context) ([]Copy, []replicaAt, error) {
 func (c *Client) copyOf(ctx context.Context, g wire.ShardID) (_ *Copy, silent []replicaAt, _ error) {
 	page := coordinator.Page{Shard: g, ScanRequest: txn.ScanRequest{Limit: 1, Linearizable: true}} // a leader may have just lost its followers
 	_, err := c.pageWithin(ctx, times.LeaderWait, page)
-	if err == nil || !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrDataLoss) || errors.Is(err, extra.ErrRestoring) || ctx.Err() != nil {
+	if err == nil || !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrDataLoss) || errors.Is(err, gate.ErrRestoring) || ctx.Err() != nil {
 		return nil, nil, err
 	}
 	members := c.conn.Topology().Groups[g].Members
@@ -99,7 +106,7 @@ func (c *Client) copyOf(ctx context.Context, g wire.ShardID) (_ *Copy, silent []
 		page.Copy, page.Replica = true, wire.ReplicaID(r)
 		reply, err := c.pageWithin(ctx, times.CopyWait, page)
 		if errs[r] = err; err == nil && reply.At != (txn.Position{}) {
-			copies[r] = Copy{Node: members[r], Time: time.Unix(0, int64(reply.Time)), replica: page.Replica, hiddenPosition: extra.At(reply.At)}
+			copies[r] = Copy{Node: members[r], Time: time.Unix(0, int64(reply.Time)), replica: page.Replica, at: reply.At}
 		}
 	})
 	for r, err := range errs {
@@ -110,7 +117,7 @@ func (c *Client) copyOf(ctx context.Context, g wire.ShardID) (_ *Copy, silent []
 			silent = append(silent, replicaAt{uint32(g), members[r]})
 		}
 	}
-	latest := slices.MaxFunc(copies, func(a, b Copy) int { return extra.PositionOf(a).Compare(extra.PositionOf(b)) })
+	latest := slices.MaxFunc(copies, func(a, b Copy) int { return a.at.Compare(b.at) })
 	latest.Shard = uint32(g)
 	return &latest, silent, ctx.Err()
 }
@@ -193,7 +200,7 @@ func (c *cursor) readCopies() {
 			continue // the range has no keys there
 		}
 		s := &c.shards[i]
-		s.copyAt, s.more = extra.PositionOf(held), s.more && held.Node != ""
+		s.copyAt, s.more = held.at, s.more && held.Node != ""
 		s.next.Copy, s.next.Replica, s.next.Time, s.next.TimeOfDay = true, held.replica, 0, false
 	}
 }

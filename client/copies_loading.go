@@ -71,7 +71,7 @@ func askNodes(ctx context.Context, c *Client, wanted []replicaAt) (map[string]*s
 }
 
 // Loading describes the replicas that load their data, and advance.
-func (c linkedClient) Loading(ctx context.Context) (all []string) {
+func (c clientExtras) Loading(ctx context.Context) (all []string) {
 	reports, _ := askNodes(ctx, c.Client, nil) // then none is known
 	for _, name := range slices.Sorted(maps.Keys(reports)) {
 		for _, r := range reports[name].Replicas {

@@ -9,7 +9,10 @@ type editable map[string][]byte
 
 func sameMemory(a, b []byte) bool { return len(a) > 0 && len(b) > 0 && &a[0] == &b[0] }
 
-func (t linkedTxn) Editable(key string, old []byte, n int) []byte {
+// Editable returns old, the value of a key, with zeros up to n bytes. The caller may change the
+// result, and must then put it at the key or give up the transaction. If old was a result of
+// Editable, too, the two may share memory. So nobody may use earlier values of the key afterwards.
+func (t txnExtras) Editable(key string, old []byte, n int) []byte {
 	value := t.bulk.editable[key]
 	if sameMemory(value, old) {
 		value = append(value[:len(old)], make([]byte, n-len(old))...)

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/client/internal/conn"
 	"github.com/anodekv/anode/internal/auth/login"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/coordinator"
 	"github.com/anodekv/anode/txn/coordinator/times"
+	"github.com/anodekv/anode/txn/gate"
 	"github.com/anodekv/anode/txn/topology"
 )
 
@@ -144,7 +144,7 @@ func (o Obstacle) Error() string { return o.String() }
 
 // Is makes every error an [ErrDataLoss] whose cause is a shard without its data.
 func (o Obstacle) Is(target error) bool {
-	return target == ErrDataLoss && o.Reason == txn.ReasonDataLoss || target == extra.ErrRestoring && o.Reason == txn.ReasonRestoring
+	return target == ErrDataLoss && o.Reason == txn.ReasonDataLoss || target == gate.ErrRestoring && o.Reason == txn.ReasonRestoring
 }
 
 // explain adds what the client knows about the cause to the error of a call: that the client has

@@ -1,40 +1,41 @@
 package client
 
 import (
-	"time"
-
 	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/client/internal/conn"
 	"github.com/anodekv/anode/internal/env"
-	"github.com/anodekv/anode/txn"
 )
 
-// These types have the methods that package extra describes. Each holds only a pointer, so that
-// it becomes an interface without an allocation.
+// clientExtras and txnExtras have the methods of a client and of a transaction that are only for
+// the other packages of this module. These packages call them through [extra.Of].
 type (
-	linkedClient struct{ *Client }
-	linkedTxn    struct{ *Txn }
+	clientExtras struct{ *Client }
+	txnExtras    struct{ *Txn }
 )
 
-func init() {
-	extra.Client = func(db interface{ EarlyCommits() (early, sent uint64) }) extra.Cluster {
-		return linkedClient{db.(*Client)}
-	}
-	extra.Txn = func(tx interface{ Sum(key string) int64 }) extra.Transaction { return linkedTxn{tx.(*Txn)} }
+// Client and Txn embed these aliases. A field with the name Link would be public.
+type (
+	clientLink = extra.Link[clientExtras]
+	txnLink    = extra.Link[txnExtras]
+)
+
+// linked returns t with its link set. Each new Txn needs that, and so does a copy.
+func (t *Txn) linked() *Txn {
+	t.txnLink = extra.LinkTo(txnExtras{t})
+	return t
 }
 
-func (c linkedClient) Env() env.Env { return c.env }
+// Env returns the process in which the client runs.
+func (c clientExtras) Env() env.Env { return c.env }
 
-func (c linkedClient) RequiresEncryption() bool { return c.conn.Encryption().Required }
+// RequiresEncryption reports whether some node had encryption: required when it last answered.
+func (c clientExtras) RequiresEncryption() bool { return c.conn.Encryption().Required }
 
-func (c linkedClient) Port() uint16 { return c.conn.Port() }
+// Port returns the port from which the client sends by UDP.
+func (c clientExtras) Port() uint16 { return c.conn.Port() }
 
-func (c linkedClient) CommitApart() { conn.Controls{Conn: c.conn}.CommitApart() }
+// CommitApart makes each transaction a command of its own, for measurements without batches.
+func (c clientExtras) CommitApart() { conn.Controls{Conn: c.conn}.CommitApart() }
 
-func (c linkedClient) KeepVersions(snapshot time.Time) (release func()) {
-	reader := &conn.Reader{Bounded: true}
-	c.conn.KeepVersions(reader, txn.Timestamp(snapshot.UnixNano()), conn.AllShards)
-	return func() { c.conn.ReleaseVersions(reader) }
-}
-
-func (c linkedClient) Readers() int { return conn.Controls{Conn: c.conn}.Readers() }
+// Readers returns the number of transactions and snapshots for which shards keep old versions.
+func (c clientExtras) Readers() int { return conn.Controls{Conn: c.conn}.Readers() }

@@ -1,4 +1,4 @@
-package client
+package client_test
 
 import (
 	"testing"
@@ -6,9 +6,11 @@ import (
 	"github.com/anodekv/anode/client/extra"
 )
 
-func TestLinksDoNotAllocate(t *testing.T) {
-	db, tx := new(Client), new(Txn)
-	if n := testing.AllocsPerRun(100, func() { extra.Client(db); extra.Txn(tx).HasPage(extra.Query{}) }); n != 0 {
-		t.Errorf("%v allocations", n)
+func TestTheExtrasOfAForkAreItsOwn(t *testing.T) {
+	tx := newFake(t, 1).open().Begin()
+	fork := tx.Fork()
+	extra.Of(fork).Assume("k", nil)
+	if extra.Of(tx).Known("k") || !extra.Of(fork).Known("k") {
+		t.Error("the assumption of a fork has gone to its original")
 	}
 }

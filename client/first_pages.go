@@ -17,7 +17,9 @@ const fewPages, manyPages = 16, 100
 // a scan takes a copy, and its transaction validates what that has passed.
 type firstPages map[extra.Query]*cursor
 
-func (t linkedTxn) PrefetchPages(ctx context.Context, rest []extra.Query, limit int) error {
+// PrefetchPages is [txnExtras.Prefetch] for the first pages of queries. Later queries that differ
+// only in their limits begin with these pages.
+func (t txnExtras) PrefetchPages(ctx context.Context, rest []extra.Query, limit int) error {
 	for n := fewPages; len(rest) > 0 && t.fetched < limit; {
 		part, before := rest[:min(n, len(rest))], t.fetched
 		if err := t.prefetchPages(ctx, part); err != nil && !hasKind(err, errMoved) {
@@ -29,15 +31,16 @@ func (t linkedTxn) PrefetchPages(ctx context.Context, rest []extra.Query, limit 
 	return nil
 }
 
-func (t linkedTxn) HasPage(q extra.Query) (fetched, enough bool) {
+// HasPage reports whether the first page of a query is fetched, and whether it needs no other.
+func (t txnExtras) HasPage(q extra.Query) (fetched, enough bool) {
 	cur := t.bulk.firstPages[unlimited(q)]
 	return cur != nil, cur != nil && !slices.ContainsFunc(cur.shards, func(s shardCursor) bool {
-		return s.more && (q.Limit <= 0 || len(s.pairs) < q.Limit)
+		return s.more && (q.Scan.Limit <= 0 || len(s.pairs) < q.Scan.Limit)
 	})
 }
 
 func unlimited(q extra.Query) extra.Query {
-	q.Limit = 0
+	q.Scan.Limit = 0
 	return q
 }
 

@@ -16,7 +16,7 @@ func (t *Txn) Fork() *Txn {
 	f.bulk.ahead, f.bulk.smallReads = nil, 0
 	f.bulk.firstPages = maps.Clone(t.bulk.firstPages)
 	f.versions = t.versions.Fork(t.c.conn)
-	return &f
+	return f.linked()
 }
 
 // clone returns a copy that stays as it is when c moves on.

@@ -9,14 +9,13 @@ import (
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/coordinator"
 	"github.com/anodekv/anode/txn/slots"
 	"github.com/anodekv/anode/txn/turn"
 )
 
-// This file implements [extra.Large].
+// This file has what the Redis server needs for commands with very many keys, or large values.
 
 const (
 	// entryBytes is about the memory of an entry until its transaction ends, without key and value.
@@ -29,8 +28,8 @@ const (
 
 // bulk is the part of a transaction that only the Redis server uses. Otherwise it is zero.
 type bulk struct {
-	meter extra.Meter // see [extra.Large.SetMeter]
-	// related is nil or the function of [extra.Large.SetRelated].
+	meter memoryMeter // see [txnExtras.SetMeter]
+	// related is nil or the function of [txnExtras.SetRelated].
 	related func(key string) string
 	// smallReads counts the reads of a few keys. ahead is nil until they are many.
 	smallReads int
@@ -39,11 +38,32 @@ type bulk struct {
 	editable   editable
 }
 
-func (t linkedTxn) SetMeter(m extra.Meter)                  { t.bulk.meter = m }
-func (t linkedTxn) SetRelated(prefixOf func(string) string) { t.bulk.related = prefixOf }
-func (t linkedTxn) Held() bool                              { return t.contention.held }
+// memoryMeter counts the memory of a transaction.
+type memoryMeter interface {
+	// Add adds bytes, or subtracts them. It returns an error if there is no room.
+	Add(bytes int) error
+}
 
-func (t linkedTxn) ReadVersions(ctx context.Context, keys []string) error {
+// SetMeter makes the transaction count the memory of its reads and writes. Because that bounds its
+// memory, the transaction may exceed some limits of a request:
+//
+//   - Without writes, the transaction can have any number of reads.
+//   - A key that it reads and then writes counts as one entry, if the values are small. The commit
+//     may then compare the value in place of the version.
+//
+// After very many small reads it also reads ahead.
+func (t txnExtras) SetMeter(m memoryMeter) { t.bulk.meter = m }
+
+// SetRelated sets a function that returns the prefix of the keys that belong to a key, or "". A
+// locked snapshot after a conflict covers that prefix, because the next attempt may read other keys
+// there.
+func (t txnExtras) SetRelated(prefixOf func(key string) string) { t.bulk.related = prefixOf }
+
+// Held reports whether the attempt reads at a locked snapshot.
+func (t txnExtras) Held() bool { return t.contention.held }
+
+// ReadVersions reads keys whose versions the commit must validate, and not only their values.
+func (t txnExtras) ReadVersions(ctx context.Context, keys []string) error {
 	err := t.fetch(ctx, "get", keys...)
 	for i := 0; err == nil && i < len(keys); i++ {
 		t.find(keys[i]).needsVersion = true
@@ -75,7 +95,9 @@ func distinct(keys []string) []string {
 	return slices.Compact(keys)
 }
 
-func (t linkedTxn) Prefetch(ctx context.Context, keys []string, limit int) error {
+// Prefetch reads keys that the transaction will probably need. It leaves out keys whose values do
+// not fit into one answer, and stops when the transaction has read limit bytes.
+func (t txnExtras) Prefetch(ctx context.Context, keys []string, limit int) error {
 	var missing []string
 	for i, key := range keys {
 		if err := t.checkWithKey(ctx, "get", key); err != nil {
@@ -101,9 +123,9 @@ func (t linkedTxn) Prefetch(ctx context.Context, keys []string, limit int) error
 	return nil
 }
 
-// Exist reads keys while their values are small, because that takes one request for many keys. For
-// the others it lets the shards count.
-func (t linkedTxn) Exist(ctx context.Context, keys []string) ([]bool, error) {
+// Exist reports which keys exist. It reads them while their values are small, because that takes
+// one request for many keys. For the others it lets the shards count.
+func (t txnExtras) Exist(ctx context.Context, keys []string) ([]bool, error) {
 	if err := t.Prefetch(ctx, keys, txn.MaxReplyBytes); err != nil {
 		return nil, err
 	}
@@ -202,7 +224,11 @@ func (o *ownTurn) addRelated(b *buffer, related func(key string) string) {
 	}
 }
 
-func (t linkedTxn) Stored(key string) (value []byte, origin extra.Origin) {
+// Stored returns a value that a View has read in the present. In any other case the value is nil.
+//
+// origin names the write of that value by its shard and its position in that shard's log. Unlike a
+// version it comes with each read, and changes when the key moves.
+func (t txnExtras) Stored(key string) (value []byte, origin [4 + 8 + 4]byte) {
 	e := t.find(key)
 	// The position in an answer about the past says nothing.
 	if !t.readOnly || t.contention.held || t.at != 0 || e == nil || !e.found {

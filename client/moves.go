@@ -26,9 +26,11 @@ var (
 	errReadMoved = errors.New("keys that the transaction has read may have moved to another shard")
 )
 
-func (c linkedClient) Layout() *slots.Layout { return c.conn.Layout() }
+// Layout returns what the client knows about the owners of the slots.
+func (c clientExtras) Layout() *slots.Layout { return c.conn.Layout() }
 
-func (c linkedClient) AwaitOwner(ctx context.Context, key string) error {
+// AwaitOwner returns when the client knows which shard owns a key.
+func (c clientExtras) AwaitOwner(ctx context.Context, key string) error {
 	_, _, err := c.owners(ctx, "get", slots.OfKey([]byte(key)), 0)
 	return err
 }

@@ -143,7 +143,7 @@ var moveScenarios = []struct {
 		}
 		ensure(err == nil, err)
 		err = errors.Join(second(s.db.NowFor(s.ctx, s.key(1, "g"))), second(s.db.GetMulti(s.ctx, slices.Repeat(s.keys, 8)...)),
-			second(extra.Client(s.db).ConfirmServing(s.ctx)))
+			second(extra.Of(s.db).ConfirmServing(s.ctx)))
 		ensure(err == nil, err)
 	}},
 }

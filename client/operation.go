@@ -146,11 +146,13 @@ func (t *Txn) operate(ctx context.Context, op, key string, w txn.Write, opts ...
 	return t.write(ctx, op, key, w)
 }
 
-func (t linkedTxn) Operate(ctx context.Context, key string, w txn.Write) error {
+// Operate adds a write with any operation.
+func (t txnExtras) Operate(ctx context.Context, key string, w txn.Write) error {
 	return t.operate(ctx, "put", key, w)
 }
 
-func (t linkedTxn) Fail(err error) error { return t.failWrite(err) }
+// Fail lets the commit fail with err, as after a write that has failed. It returns err.
+func (t txnExtras) Fail(err error) error { return t.failWrite(err) }
 
 // write adds a write. If the key has one already, it combines them. For that it reads the key if
 // the result depends on it.

@@ -111,7 +111,7 @@ func publicCalls() []publicCall {
 		{"Leader", ownShard, func(ctx ctx, db db, k string) error { return absent(errorOf(lock.Leader(ctx, db, k))) }},
 		{"Leaders", ownShard, func(ctx ctx, db db, k string) error { return firstError(lock.Leaders(ctx, db, k)) }},
 		{"users", ownShard, func(ctx ctx, db db, k string) error {
-			_, err := extra.Client(db).Page(ctx, wire.ShardID(db.ShardOf(k)), perm.UsersRequest{})
+			_, err := extra.Of(db).UsersPage(ctx, wire.ShardID(db.ShardOf(k)), perm.UsersRequest{})
 			if ctx.Err() == nil && errors.Is(err, client.ErrUnsupported) { // the shard has answered that users need encryption
 				return nil
 			}

@@ -139,4 +139,5 @@ func (b *buffer) canCompare() bool {
 	})
 }
 
-func (t linkedTxn) Uncommitted() bool { return t.contention.uncommitted }
+// Uncommitted reports whether the attempt has read a value that was not committed yet.
+func (t txnExtras) Uncommitted() bool { return t.contention.uncommitted }

@@ -40,7 +40,7 @@ func (c *Client) DeletePrefix(ctx context.Context, prefix string) (int64, error)
 		return 0, newError(op, prefix, ErrInvalid, ErrReservedKey)
 	}
 	return observe(ctx, c, Op{op, prefix}, func(ctx context.Context, _ *Result) (total int64, err error) {
-		err = linkedClient{c}.DeleteInSteps(ctx, prefix, 0, func(keys int) { total += int64(keys) })
+		err = clientExtras{c}.DeleteInSteps(ctx, prefix, 0, func(keys int) { total += int64(keys) })
 		if e, ok := asError(err); ok {
 			e.Op = op
 		}
@@ -56,7 +56,9 @@ type deletion struct {
 	progress func(keys int)
 }
 
-func (c linkedClient) DeleteInSteps(ctx context.Context, prefix string, timeout time.Duration, progress func(keys int)) error {
+// DeleteInSteps is [Client.DeletePrefix] with a timeout for each request, or none if that is 0. It
+// calls progress with the number of keys that each transaction has deleted.
+func (c clientExtras) DeleteInSteps(ctx context.Context, prefix string, timeout time.Duration, progress func(keys int)) error {
 	d := deletion{c.Client, prefix, timeout, progress}
 	return d.empty(ctx, prefix, "")
 }

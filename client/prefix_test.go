@@ -68,7 +68,7 @@ func deletesBesideAppenders(t *testing.T) (wrong string) {
 	log(old)
 	must(t, db.Put(ctx, "log/b", nil))
 	const unlisted = "log/a/0004500+"
-	err := extra.Client(db).DeleteInSteps(ctx, "log/", 0, func(int) {
+	err := extra.Of(db).DeleteInSteps(ctx, "log/", 0, func(int) {
 		if next == old {
 			must(t, db.Put(ctx, unlisted, nil))
 		}
@@ -124,7 +124,7 @@ func TestKeysAndBytesWithoutValues(t *testing.T) {
 	if value, err := tx.Get(ctx, "k5"); len(value) != 40_000 {
 		t.Errorf("a read after the scan returns %d bytes: %v", len(value), err)
 	}
-	if keys, bytes, err := extra.Client(db).CountBytes(ctx, "k"); keys != 9 || bytes != 9*40_002 {
+	if keys, bytes, err := extra.Of(db).CountBytes(ctx, "k"); keys != 9 || bytes != 9*40_002 {
 		t.Errorf("%d keys have %d bytes: %v", keys, bytes, err)
 	}
 }
@@ -183,7 +183,7 @@ func TestDeletePrefixEndsBesideWriters(t *testing.T) {
 			}
 		})
 		total := 0
-		must(t, extra.Client(db).DeleteInSteps(ctx, "k/", 0, func(keys int) {
+		must(t, extra.Of(db).DeleteInSteps(ctx, "k/", 0, func(keys int) {
 			if total == 0 {
 				fill("k/1010/%d", added)
 			}

@@ -29,7 +29,9 @@ func (t *Txn) cursorOf(q *extra.Query) (*cursor, error) {
 	return cur, nil
 }
 
-func (t linkedTxn) Count(ctx context.Context, of extra.Scan) (n int64, counted bool, err error) {
+// Count lets the shards count the keys of a range, which is validated like a scan. It does nothing
+// and returns false if the transaction may have read or written a key there.
+func (t txnExtras) Count(ctx context.Context, of ScanOptions) (n int64, counted bool, err error) {
 	cur, err := t.openCursor(ctx, &extra.Query{Scan: of, Counts: true})
 	if err != nil {
 		return 0, false, err
@@ -48,7 +50,9 @@ func (t linkedTxn) Count(ctx context.Context, of extra.Scan) (n int64, counted b
 	return cur.count, true, nil
 }
 
-func (t linkedTxn) Search(ctx context.Context, in extra.Scan, value []byte) iter.Seq2[string, error] {
+// Search returns the keys of a scan that have a given value. The shards leave out the other keys.
+// The limit only says how many keys the caller will probably take.
+func (t txnExtras) Search(ctx context.Context, in ScanOptions, value []byte) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		cur, err := t.openCursor(ctx, &extra.Query{Scan: in, Searches: true, Value: string(value)})
 		if err == nil {

@@ -16,7 +16,7 @@ type sender struct {
 	stamp   *Stamp   // see [StampTo]
 	turn    *ownTurn // or nil
 	counter string   // a contended key to which the commit adds, or ""
-	// large allows a buffer beyond the limits of a request, see [extra.Large.SetMeter].
+	// large allows a buffer beyond the limits of a request, see [txnExtras.SetMeter].
 	large bool
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/client/internal/conn"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
@@ -21,7 +20,7 @@ type Snapshot struct {
 	readTime
 	// copies replace the shards that have no leader.
 	copies []Copy
-	brief  bool // see [extra.Brief]
+	brief  bool // see [clientExtras.BriefSnapshot]
 }
 
 // Snapshot returns a view of the database at the current timestamp. It contains everything that was
@@ -44,13 +43,32 @@ func (c *Client) SnapshotWith(ctx context.Context, copies []Copy) (*Snapshot, er
 	if len(copies) > 0 {
 		return c.snapshotBeside(ctx, copies)
 	}
+	s, err := clientExtras{c}.BriefSnapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.brief = false
+	s.used()
+	return s, nil
+}
+
+// BriefSnapshot is [Client.Snapshot] for a snapshot that is read at once, or never. Shards keep its
+// versions only while it is read. With ordinary snapshots, periodic background work would make them
+// keep old versions all the time.
+func (c clientExtras) BriefSnapshot(ctx context.Context) (*Snapshot, error) {
 	now, err := c.timestamp(ctx, "snapshot", slots.All())
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{c: c, readTime: readTime{at: now.at.Time}, brief: extra.IsBrief(ctx)}
-	s.used()
-	return s, nil
+	return &Snapshot{c: c.Client, readTime: readTime{at: now.at.Time}, brief: true}, nil
+}
+
+// KeepVersions lets all shards keep the versions of a brief snapshot between its reads, too, until
+// release is called.
+func (c clientExtras) KeepVersions(s *Snapshot) (release func()) {
+	reader := &conn.Reader{Bounded: true}
+	c.conn.KeepVersions(reader, s.at, conn.AllShards)
+	return func() { c.conn.ReleaseVersions(reader) }
 }
 
 // snapshotBeside returns a snapshot with a timestamp of the shards that have no copy.
@@ -179,7 +197,8 @@ func (s *Snapshot) used() {
 
 // begin returns a transaction that reads at the snapshot's timestamp. It needs no commit.
 func (s *Snapshot) begin() *Txn {
-	return &Txn{c: s.c, readOnly: true, buffer: buffer{readTime: s.readTime}, versions: conn.Reader{Bounded: true}}
+	t := &Txn{c: s.c, readOnly: true, buffer: buffer{readTime: s.readTime}, versions: conn.Reader{Bounded: true}}
+	return t.linked()
 }
 
 // Scan returns the keys of a range in order, from all shards. Use it like [Txn.Scan]. An error is

@@ -12,7 +12,11 @@ import (
 	"github.com/anodekv/anode/txn/slots"
 )
 
-func (c linkedClient) Serving() (shards []wire.ShardID) {
+// These methods reach the user records of single shards, for package users.
+
+// Serving returns the shards that answer clients, as far as is known: those that have slots, or
+// have had some.
+func (c clientExtras) Serving() (shards []wire.ShardID) {
 	l := c.conn.Layout()
 	for g := range wire.ShardID(l.Shards()) {
 		if f := l.Entry(g); !f.Removed && (len(f.Slots) > 0 || f.Version != 0) {
@@ -22,7 +26,8 @@ func (c linkedClient) Serving() (shards []wire.ShardID) {
 	return shards
 }
 
-func (c linkedClient) ConfirmServing(ctx context.Context) ([]wire.ShardID, error) {
+// ConfirmServing is Serving as of a moment during the call. It needs the owners of all slots.
+func (c clientExtras) ConfirmServing(ctx context.Context) ([]wire.ShardID, error) {
 	const op = "write users"
 	err := c.withLayout(ctx, op, func(l *slots.Layout) error {
 		shards, err := l.OwnersSince(slots.All(), 1)
@@ -34,24 +39,28 @@ func (c linkedClient) ConfirmServing(ctx context.Context) ([]wire.ShardID, error
 	return c.Serving(), err
 }
 
-func (c linkedClient) Encrypts() error {
+// CheckLogin returns an error unless the client has logged in, and so encrypts.
+func (c clientExtras) CheckLogin() error {
 	if c.conn.Encryption().LoggedIn {
 		return nil
 	}
 	return newError("users", "", ErrUnsupported, errors.New("users need encryption: give all nodes a key file, and set encryption to on or required"))
 }
 
-func (c linkedClient) Page(ctx context.Context, g wire.ShardID, page perm.UsersRequest) (perm.UsersReply, error) {
+// UsersPage reads one page of the user records of a shard.
+func (c clientExtras) UsersPage(ctx context.Context, g wire.ShardID, page perm.UsersRequest) (perm.UsersReply, error) {
 	u := &conn.UsersCall{Shard: g, Page: page}
-	err := c.call(ctx, "read users", u)
+	err := c.callUsers(ctx, "read users", u)
 	return u.Reply, err
 }
 
-func (c linkedClient) Set(ctx context.Context, g wire.ShardID, records []perm.Encoded) error {
-	return c.call(ctx, "write users", &conn.UsersCall{Shard: g, Set: records})
+// SetUsers stores user records at a shard. It returns when they are on its disks.
+func (c clientExtras) SetUsers(ctx context.Context, g wire.ShardID, records []perm.Encoded) error {
+	return c.callUsers(ctx, "write users", &conn.UsersCall{Shard: g, Set: records})
 }
 
-func (c linkedClient) call(ctx context.Context, op string, u *conn.UsersCall) error {
+// callUsers makes a call for user records. Its errors name the shard.
+func (c clientExtras) callUsers(ctx context.Context, op string, u *conn.UsersCall) error {
 	k := c.conn.NewCall(conn.Users)
 	k.Users = u
 	if err := c.doOnce(ctx, k, op, ""); err != nil {
@@ -76,8 +85,9 @@ func (c linkedClient) call(ctx context.Context, op string, u *conn.UsersCall) er
 	return c.explain(e)
 }
 
-// ClearNodes finds none if the client has a Conn of its own, which a monitor cannot share.
-func (c linkedClient) ClearNodes(ctx context.Context) (names []string, err error) {
+// PlaintextNodes returns the names of the nodes that say that their encryption is off. It finds
+// none if the client has a Conn of its own, which a monitor cannot share.
+func (c clientExtras) PlaintextNodes(ctx context.Context) (names []string, err error) {
 	if c.config.Conn != nil {
 		return nil, nil
 	}

@@ -32,7 +32,7 @@ func (endlessMemory) Add(int) error { return nil }
 // prefetchAt fetches the first page of a range in one shard, and returns its prefix.
 func (s *scene) prefetchAt(g int, tx *client.Txn) string {
 	prefix := "{" + s.keyAt(g, "k") + "}"
-	expect(extra.Txn(tx).PrefetchPages(s.ctx, []extra.Query{{Scan: extra.Scan{Prefix: prefix}}}, txn.MaxReplyBytes) == nil)
+	expect(extra.Of(tx).PrefetchPages(s.ctx, []extra.Query{{Scan: client.ScanOptions{Prefix: prefix}}}, txn.MaxReplyBytes) == nil)
 	return prefix
 }
 
@@ -98,7 +98,7 @@ var reminderCases = []reminderCase{
 			expect(s.db.Put(s.ctx, key, make([]byte, size)) == nil)
 			valuesOf(s.ctx, tx, key)
 		}
-		_, err := extra.Txn(tx).Exist(s.ctx, []string{s.keyAt(1, "k")})
+		_, err := extra.Of(tx).Exist(s.ctx, []string{s.keyAt(1, "k")})
 		expect(err == nil)
 	}},
 	{"a read of the past", "past-reminds-few", []int{0, 1, 2}, func(s *scene, _ *client.Txn) {
@@ -130,7 +130,7 @@ var reminderCases = []reminderCase{
 	}},
 	{"a page that was read ahead", "read-ahead-unreminded", []int{0, 1}, func(s *scene, tx *client.Txn) {
 		s.set(s.ctx, s.keyAt(1, "k"))
-		extra.Txn(tx).SetMeter(endlessMemory{})
+		extra.Of(tx).SetMeter(endlessMemory{})
 		for i := range 1100 { // after that it reads ahead
 			valuesOf(s.ctx, tx, s.keyAt(0, fmt.Sprintf("k%04d.", i)))
 		}

@@ -115,7 +115,7 @@ var watchOutageScenarios = []struct {
 		before := stampNow(p.t.(*testing.T), p.db)
 		p.strandReported()
 		// The stamp does not wait for the lock, but the read does.
-		now, err := p.db.Stamp(extra.OnlySlots(p.in(100*time.Millisecond), slots.OfKey([]byte(key))))
+		now, err := extra.Of(p.db).StampSlots(p.in(100*time.Millisecond), slots.OfKey([]byte(key)))
 		if err != nil {
 			return err
 		}

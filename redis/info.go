@@ -179,7 +179,7 @@ func (r *report) keyspace() {
 
 func (r *report) anode() {
 	s, sdk := r.s, r.s.db.Stats()
-	r.add("anode_shards", len(extra.Client(s.db).Serving()), "anode_transactions", s.transactions.Load(), "anode_conflicts", sdk.Conflicts,
+	r.add("anode_shards", len(extra.Of(s.db).Serving()), "anode_transactions", s.transactions.Load(), "anode_conflicts", sdk.Conflicts,
 		"anode_unknown_outcomes", sdk.UnknownOutcomes, "anode_failed_tls_handshakes", s.failedHandshakes.Load(),
 		"anode_round_trips", sdk.Operations, "anode_script_reruns", s.wrongGuesses.Load())
 	age, estimated := int64(-1), 0

@@ -184,7 +184,7 @@ func (c *conn) readWatched(names [][]byte) error {
 	if c.watched == nil {
 		c.watched, c.watchedKeys = c.s.db.Begin(), map[string]bool{}
 		c.memory.watched.Release()
-		extra.Txn(c.watched).SetMeter(&c.memory.watched)
+		extra.Of(c.watched).SetMeter(&c.memory.watched)
 	}
 	var keys []string
 	for _, name := range names {
@@ -234,7 +234,7 @@ func (s *server) commitIfUnchanged(ctx context.Context, m *multi, fn func(contex
 	}
 	keys := slices.Collect(maps.Keys(m.watchedKeys))
 	return s.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
-		if err := extra.Txn(tx).ReadVersions(ctx, keys); err != nil {
+		if err := extra.Of(tx).ReadVersions(ctx, keys); err != nil {
 			return err
 		}
 		if err := s.checkWatched(ctx, m.watched); err != nil {

@@ -23,7 +23,7 @@ const moving = math.MaxUint32
 
 // ownerOf returns the shard of a key, or moving.
 func (s *server) ownerOf(key string) uint32 {
-	if g, ok := extra.Client(s.db).Layout().Of([]byte(key)); ok {
+	if g, ok := extra.Of(s.db).Layout().Of([]byte(key)); ok {
 		return uint32(g)
 	}
 	return moving
@@ -89,7 +89,7 @@ func (s *server) ask(shard uint32, key string) *silence {
 	all.byShard[shard] = q
 	s.tasks.Go(func() {
 		if shard == moving {
-			q.err = extra.Client(s.db).AwaitOwner(s.ctx, key)
+			q.err = extra.Of(s.db).AwaitOwner(s.ctx, key)
 		} else {
 			_, q.err = s.db.NowFor(s.ctx, key)
 		}

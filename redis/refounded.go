@@ -24,7 +24,7 @@ func (s *server) watchCluster(ctx context.Context) error {
 		waiting, cancel := context.WithTimeout(ctx, s.cutOffAfter)
 		err := s.db.Ping(waiting)
 		cancel()
-		s.demands.follow(extra.Client(s.db).RequiresEncryption(), s.connections)
+		s.demands.follow(extra.Of(s.db).RequiresEncryption(), s.connections)
 		if errors.Is(err, client.ErrRefounded) {
 			return err
 		}

@@ -193,8 +193,8 @@ func (s *server) transact(ctx context.Context, requests []*request, mayQueue boo
 	defer memory.Release()
 	attempt := func(ctx context.Context, tx *client.Txn) error {
 		memory.Release()
-		extra.Txn(tx).SetMeter(memory)
-		extra.Txn(tx).SetRelated(encoding.ElementsOf)
+		extra.Of(tx).SetMeter(memory)
+		extra.Of(tx).SetRelated(encoding.ElementsOf)
 		takeBack(requests)
 		unread.begin(tx, &s.contended, requests)
 		return s.guard(func() error {
@@ -253,7 +253,7 @@ var errQueue = errors.New("the read should wait for the writers of this server")
 func (s *server) viewOrQueue(ctx context.Context, attempt func(context.Context, *client.Txn) error) error {
 	runs := 0
 	return s.db.View(ctx, func(ctx context.Context, tx *client.Txn) error {
-		if runs++; runs > 1 && !extra.Txn(tx).Held() {
+		if runs++; runs > 1 && !extra.Of(tx).Held() {
 			return errQueue
 		}
 		return attempt(ctx, tx)

@@ -196,7 +196,7 @@ func newServer(ctx context.Context, addr net.Addr, db *client.Client, cfg Config
 	s.hints = command.NewHints(memory.Limit() / cacheShare)
 	s.store.Replies = command.NewReplies(memory.Limit() / cacheShare)
 	s.demands.hasPassword, s.demands.log = cfg.Password != "", cfg.Log
-	s.demands.required.Store(extra.Client(db).RequiresEncryption())
+	s.demands.required.Store(extra.Of(db).RequiresEncryption())
 	s.users.init(db)
 	s.stats.init()
 	s.keys.onRequest = onRequest

@@ -23,7 +23,7 @@ func endWatches(t testing.TB) {
 		c.do("WATCH absent", "OK")
 		c.do(end...)
 		// The server has short transactions of its own. A reader is forgotten after half a minute.
-		for began := time.Now(); extra.Client(s.db).Readers() > 0; time.Sleep(time.Millisecond) {
+		for began := time.Now(); extra.Of(s.db).Readers() > 0; time.Sleep(time.Millisecond) {
 			if time.Since(began) > patience/3 {
 				t.Fatalf("versions are kept after %q", end)
 			}

@@ -89,7 +89,7 @@ func (s *server) watchKey(key string) (stop func()) {
 	ws := &s.blocked.watches
 	i := slices.IndexFunc(ws.shared, func(w *sharedWatch) bool { return w.slots.HasKey([]byte(key)) })
 	if i < 0 {
-		layout := extra.Client(s.db).Layout()
+		layout := extra.Of(s.db).Layout()
 		owner, known := layout.Of([]byte(key))
 		if ws.own < maxKeyWatches || !known {
 			slot := topology.SlotOf([]byte(key))
@@ -118,7 +118,7 @@ func (s *server) watchKey(key string) (stop func()) {
 // those of all keys in some slots. It asks only the owners of these slots: for each change that a
 // watch shows, all of its shards write a log entry.
 func (s *server) signalChanges(key string, of slots.Set) context.CancelFunc {
-	ctx, cancel := context.WithCancel(extra.OnlySlots(s.ctx, of))
+	ctx, cancel := context.WithCancel(s.ctx)
 	s.tasks.Go(func() {
 		for ctx.Err() == nil {
 			s.signalUntilError(ctx, key, of)
@@ -129,7 +129,7 @@ func (s *server) signalChanges(key string, of slots.Set) context.CancelFunc {
 }
 
 func (s *server) signalUntilError(ctx context.Context, key string, of slots.Set) {
-	after, err := s.db.Stamp(ctx)
+	after, err := extra.Of(s.db).StampSlots(ctx, of)
 	if err != nil {
 		return
 	}
@@ -140,7 +140,7 @@ func (s *server) signalUntilError(ctx context.Context, key string, of slots.Set)
 		s.blocked.signalSlots(of)
 	}
 	var rested time.Time
-	for commit, err := range s.db.Watch(ctx, client.WatchOptions{Key: key, After: after, KeysOnly: true}) {
+	for commit, err := range extra.Of(s.db).WatchSlots(ctx, of, client.WatchOptions{Key: key, After: after, KeysOnly: true}) {
 		if err != nil {
 			return
 		}

@@ -89,7 +89,7 @@ func (m *Meter) open(ctx context.Context, connections int) error {
 			return err
 		}
 		if m.lab.state.Config.BatchCommands == 1 {
-			extra.Client(db).CommitApart()
+			extra.Of(db).CommitApart()
 		}
 		m.dbs = append(m.dbs, db)
 	}

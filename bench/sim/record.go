@@ -143,8 +143,8 @@ func (r *record) Used(u programs.Use) {
 }
 
 func (r *record) Seal(ctx context.Context, tx *client.Txn) error {
-	r.held = tx != nil && extra.Txn(tx).Held()
-	r.uncommitted = tx != nil && extra.Txn(tx).Uncommitted()
+	r.held = tx != nil && extra.Of(tx).Held()
+	r.uncommitted = tx != nil && extra.Of(tx).Uncommitted()
 	r.afterSeq = r.process.overheard.seq
 	r.early = r.process.coord.Stats().FastCommits
 	for _, receipt := range r.seal() {

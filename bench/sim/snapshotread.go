@@ -114,7 +114,7 @@ func (h *historian) at(t txn.Timestamp) *client.Snapshot {
 // drawSnapshot prefers a time next to a move, while its source may have the keys.
 func (h *historian) drawSnapshot() *client.Snapshot {
 	m, w := &h.s.memory, h.s.w
-	layout := extra.Client(h.DB).Layout()
+	layout := extra.Of(h.DB).Layout()
 	var moved txn.Timestamp
 	for g := range wire.ShardID(layout.Shards()) {
 		moved = max(moved, txn.Timestamp(layout.Entry(g).Changed))
@@ -139,7 +139,7 @@ func (h *historian) read(ctx context.Context, past *client.Snapshot, keys []stri
 	if err != nil || h.s.memory.void {
 		return nil, err
 	}
-	if extra.Client(h.DB).Layout().ChangedSince(past.Time().UnixNano()) {
+	if extra.Of(h.DB).Layout().ChangedSince(past.Time().UnixNano()) {
 		h.s.c.situations[pastAcrossMove]++
 	}
 	return values, nil

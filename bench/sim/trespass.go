@@ -65,10 +65,10 @@ func (c *caller) promoteItself(ctx context.Context) {
 	own := *c.s.c.access.admin.wanted.Get(c.process.credential)
 	own.Admin = true
 	own.Version += 1000
-	users := extra.Client(c.DB)
+	users := extra.Of(c.DB)
 	shards, err := users.ConfirmServing(ctx)
 	if err == nil {
-		err = cmp.Or(users.Encrypts(), users.Set(ctx, shards[c.Rand.IntN(len(shards))], []perm.Encoded{own.Encoded()}))
+		err = cmp.Or(users.CheckLogin(), users.SetUsers(ctx, shards[c.Rand.IntN(len(shards))], []perm.Encoded{own.Encoded()}))
 	}
 	if c.Expect(err) && errors.Is(err, client.ErrDenied) {
 		c.s.c.situations[callSetUser+deniedCall]++

@@ -28,7 +28,7 @@ func (c Company) Load(ctx context.Context, db *client.Client, seed uint64, timeo
 		defer cancel()
 		return db.Update(ctx, c.function(body))
 	}
-	if err := extra.Client(db).DeleteInSteps(ctx, Prefix, timeout, func(int) {}); err != nil {
+	if err := extra.Of(db).DeleteInSteps(ctx, Prefix, timeout, func(int) {}); err != nil {
 		return fmt.Errorf("delete the keys of an earlier run: %w", err)
 	}
 	group, loading := errgroup.WithContext(ctx)

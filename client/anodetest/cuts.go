@@ -17,7 +17,7 @@ func (c *Cluster) Isolate(t testing.TB, db *client.Client) (end func()) {
 	if db.Cluster() != c.Config().Cluster || db.Transport() != client.TransportUDP {
 		t.Fatalf("anodetest: only a client of this cluster that uses UDP can be isolated: take one from Open")
 	}
-	return c.cuts.begin(t, cut{port: extra.Client(db).Port()})
+	return c.cuts.begin(t, cut{port: extra.Of(db).Port()})
 }
 
 // ShardOutage cuts the replicas of one shard off from all clients, from other shards and from each

@@ -24,7 +24,7 @@ type layouts struct {
 func (l *layouts) await(ctx context.Context, t testing.TB, db *client.Client) {
 	t.Helper()
 	unknown := func(f slots.Entry) bool {
-		known := extra.Client(db).Layout().Entry(f.Shard)
+		known := extra.Of(db).Layout().Entry(f.Shard)
 		return known.Version < f.Version || f.Removed && !known.Removed
 	}
 	for slices.ContainsFunc(l.latest, unknown) {

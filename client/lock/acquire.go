@@ -49,7 +49,7 @@ func acquire(ctx context.Context, db *client.Client, name string, ttl time.Durat
 		err = fmt.Errorf("%w: the time to live is %v, and must be at least %v", client.ErrInvalid, ttl, minTTL)
 	}
 	if err == nil {
-		err = extra.Client(db).Observe(ctx, "lock", name, func(observed context.Context) (err error) {
+		err = extra.Of(db).Observe(ctx, "lock", name, func(observed context.Context) (err error) {
 			l, err = persist(observed, func() *place { return newPlace(ctx, db, at, ttl) }, obtain)
 			return err
 		})

@@ -33,7 +33,7 @@ func Campaign(ctx context.Context, db *client.Client, name, candidate string, tt
 		if !goesOn {
 			return err
 		}
-		if !env.Sleep(ctx, extra.Client(db).Env(), retryPause) {
+		if !env.Sleep(ctx, extra.Of(db).Env(), retryPause) {
 			return ctx.Err()
 		}
 	}

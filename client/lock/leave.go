@@ -72,7 +72,7 @@ func (p *place) remove() error {
 	ctx, cancel := p.env.WithTimeout(context.WithoutCancel(p.background), max(p.ttl, leaveWait))
 	defer cancel()
 	if e := p.unknown; e != nil && errors.Is(e, client.ErrOutcomeUnknown) {
-		_, _ = p.db.Outcome(ctx, e.Txn) // so that it cannot come after the deletion
+		_, _ = p.urgent.Outcome(ctx, e.Txn) // so that it cannot come after the deletion
 	}
 	length, err := p.vacate(ctx)
 	if err != nil || length > 0 {
@@ -94,7 +94,7 @@ func (p *place) vacate(ctx context.Context) (length int64, _ error) {
 	}
 	blind := p.owns.Load()
 	for sure := true; ; blind = false {
-		length, whole, err := p.deleteOwn(extra.Impatient(ctx), blind)
+		length, whole, err := p.deleteOwn(ctx, blind)
 		if err == nil {
 			p.removal.late.Store(sure && !whole)
 			return length, nil
@@ -112,7 +112,7 @@ func (p *place) vacate(ctx context.Context) (length int64, _ error) {
 // owner's key had one. With blind it takes that for granted, and reads nothing.
 func (p *place) deleteOwn(ctx context.Context, blind bool) (length int64, whole bool, err error) {
 	var left *client.Txn
-	err = p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) (err error) {
+	err = extra.Of(p.urgent).Impatient().Update(ctx, func(ctx context.Context, tx *client.Txn) (err error) {
 		left = nil
 		values := [][]byte{p.value, p.value}
 		if !blind {
@@ -139,7 +139,7 @@ func (p *place) deleteOwn(ctx context.Context, blind bool) (length int64, whole 
 // dropCounters deletes the counters if the queue is empty. A caller that has drawn a number and not
 // taken its place yet then draws again.
 func (p *place) dropCounters(ctx context.Context, length int64) error {
-	return p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+	return p.urgent.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
 		empty := []byte("0")
 		if length == unknownLength {
 			found, err := tx.GetAll(ctx, p.at.length())

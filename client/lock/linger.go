@@ -54,9 +54,9 @@ func (p *place) prolongCounters(ctx context.Context, tx *client.Txn) error {
 // renewAt renews the place, and with it the other keys if that is due. So those outlive it.
 func (p *place) renewAt(ctx context.Context, now time.Time) error {
 	if now.Sub(*p.prolonged.Load()) < prolongEvery {
-		return p.db.Update(ctx, p.renew)
+		return p.urgent.Update(ctx, p.renew)
 	}
-	err := p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+	err := p.urgent.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
 		if err := cmp.Or(p.renew(ctx, tx), p.prolongCounters(ctx, tx)); err != nil || !p.owns.Load() {
 			return err
 		}

@@ -38,10 +38,10 @@ func (l *Lock) Token() client.Stamp { return l.token }
 // transaction may still commit. To avoid that, give the lock the hash tag of the data.
 func (l *Lock) Guard(ctx context.Context, tx *client.Txn) error {
 	if l.place.held.Err() != nil {
-		return extra.Txn(tx).Fail(ErrLost)
+		return extra.Of(tx).Fail(ErrLost)
 	}
 	_, err := l.place.checkOwner(ctx, tx)
-	return extra.Txn(tx).Fail(err)
+	return extra.Of(tx).Fail(err)
 }
 
 // SetValue replaces the value that [Leader] returns. The token stays, and guarded transactions that

@@ -21,11 +21,12 @@ const expiryBytes = 96
 
 // place is a place in the queue of a lock, from when it is taken until it is left.
 type place struct {
-	db  *client.Client
-	env env.Env
-	at  keys
-	ttl time.Duration
-	id  string
+	// urgent is db for renewals and for the removal, which must not wait behind other calls.
+	db, urgent *client.Client
+	env        env.Env
+	at         keys
+	ttl        time.Duration
+	id         string
 	// held ends when the place is left, or may have expired. background ends with it, and has none
 	// of the caller's values, so renewals stay out of its trace.
 	held, background context.Context
@@ -54,19 +55,19 @@ type place struct {
 
 // newPlace returns a place that is not in the queue yet. It must be left.
 func newPlace(ctx context.Context, db *client.Client, at keys, ttl time.Duration) *place {
-	p := &place{db: db, env: extra.Client(db).Env(), at: at, ttl: ttl, removal: removal{done: make(chan struct{})}}
+	p := &place{db: db, urgent: extra.Of(db).KeepAlive(), env: extra.Of(db).Env(), at: at, ttl: ttl, removal: removal{done: make(chan struct{})}}
 	secret := env.Secret(p.env)
 	p.id = base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(secret[:16])
 
 	held, endHeld := context.WithCancelCause(context.WithoutCancel(ctx))
-	background, endBackground := context.WithCancel(extra.KeepAlive(context.Background()))
+	background, endBackground := context.WithCancel(context.Background())
 	p.held, p.background = held, background
 	p.end = func(cause error) {
 		endHeld(cause)
 		endBackground()
 	}
 
-	closing, detach := extra.Client(db).Attach()
+	closing, detach := extra.Of(db).Attach()
 	stop := p.env.AfterFunc(closing, func() { p.end(fmt.Errorf("%w: %w", ErrLost, context.Cause(closing))) })
 	p.closing = closing
 	p.detach = func() {

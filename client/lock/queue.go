@@ -46,7 +46,7 @@ func (p *place) advance(ctx context.Context) (token client.Stamp, err error) {
 		before, ahead, err := p.before(ctx, from)
 		if err == nil && before == "" {
 			var owner int64
-			token, owner, err = p.take(extra.Impatient(ctx))
+			token, owner, err = p.take(ctx)
 			p.noteBlocked(err)
 			if owner == 0 {
 				p.owns.Store(err == nil)
@@ -82,13 +82,14 @@ func (p *place) before(ctx context.Context, from int64) (key string, ahead int, 
 // take takes the lock, or returns the number of its owner. That may be a later one, if two callers
 // have joined at the same time.
 func (p *place) take(ctx context.Context) (token client.Stamp, owner int64, err error) {
-	err = p.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
+	db := extra.Of(p.db).Impatient()
+	err = db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
 		return cmp.Or(p.claim(ctx, tx), tx.PutIfAbsent(ctx, p.at.owner(), p.value, p.lingering()))
 	}, client.StampTo(&token), client.Attempts(1))
 	if !errors.Is(err, client.ErrConditionFailed) {
 		return token, 0, err
 	}
-	owner, err = client.UpdateValue(ctx, p.db, func(ctx context.Context, tx *client.Txn) (int64, error) {
+	owner, err = client.UpdateValue(ctx, db, func(ctx context.Context, tx *client.Txn) (int64, error) {
 		if live, err := p.at.liveOwner(ctx, tx); err != nil || live.Number != 0 {
 			return live.Number, err
 		}

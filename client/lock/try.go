@@ -25,7 +25,7 @@ func TryAcquire(ctx context.Context, db *client.Client, name, value string, ttl 
 // try takes a place and the lock in one transaction. So a caller that fails is in nobody's way.
 func (p *place) try(ctx context.Context, candidate string) (token client.Stamp, err error) {
 	var sent time.Time
-	err = p.db.Update(extra.Impatient(ctx), func(ctx context.Context, tx *client.Txn) error {
+	err = extra.Of(p.db).Impatient().Update(ctx, func(ctx context.Context, tx *client.Txn) error {
 		last, err := p.at.checkFree(ctx, tx)
 		if err != nil {
 			return err

@@ -47,10 +47,20 @@ func (e *ShardsError) Error() string {
 // Unwrap returns the errors of the shards.
 func (e *ShardsError) Unwrap() []error { return e.Failed }
 
+// cluster has the extra methods of a client that this package needs. Tests replace them.
+type cluster interface {
+	Serving() []wire.ShardID
+	ConfirmServing(context.Context) ([]wire.ShardID, error)
+	CheckLogin() error
+	PlaintextNodes(context.Context) ([]string, error)
+	UsersPage(context.Context, wire.ShardID, perm.UsersRequest) (perm.UsersReply, error)
+	SetUsers(context.Context, wire.ShardID, []perm.Encoded) error
+}
+
 // Reader reads the records again and again. That takes one small request for each shard while they
 // do not change. Only one goroutine may use it.
 type Reader struct {
-	cluster extra.Users
+	cluster cluster
 	shards  []perm.Table // as they were last read
 	merged  perm.Table
 	// patience is how much longer than the first shard the others may take.
@@ -58,9 +68,9 @@ type Reader struct {
 }
 
 // NewReader returns a reader that has read nothing.
-func NewReader(c *client.Client) *Reader { return newReader(extra.Client(c)) }
+func NewReader(c *client.Client) *Reader { return newReader(extra.Of(c)) }
 
-func newReader(c extra.Users) *Reader {
+func newReader(c cluster) *Reader {
 	return &Reader{cluster: c, patience: times.LeaderWait}
 }
 
@@ -70,7 +80,7 @@ func Read(ctx context.Context, c *client.Client) (perm.Table, error) { return Ne
 // Read returns the newest records that any shard has, or has had at an earlier call. It does so
 // even with an error, which is a [*ShardsError].
 func (r *Reader) Read(ctx context.Context) (perm.Table, error) {
-	if err := r.cluster.Encrypts(); err != nil {
+	if err := r.cluster.CheckLogin(); err != nil {
 		return r.merged, &ShardsError{Failed: []error{err}}
 	}
 	deadline, stop := context.WithCancel(ctx)
@@ -104,7 +114,7 @@ func (r *Reader) readShard(ctx context.Context, g wire.ShardID) (perm.Table, err
 	var records []perm.Record
 	old := r.shards[g]
 	for ask := (perm.UsersRequest{Digest: old.Digest()}); ; {
-		page, err := r.cluster.Page(ctx, g, ask)
+		page, err := r.cluster.UsersPage(ctx, g, ask)
 		if err != nil || page.Digest == old.Digest() {
 			return old, err
 		}

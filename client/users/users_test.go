@@ -38,8 +38,8 @@ func (f *fake) ConfirmServing(context.Context) ([]wire.ShardID, error) {
 	return f.Serving(), nil
 }
 
-func (*fake) Encrypts() error                                    { return nil }
-func (f *fake) ClearNodes(ctx context.Context) ([]string, error) { return f.off, ctx.Err() }
+func (*fake) CheckLogin() error                                      { return nil }
+func (f *fake) PlaintextNodes(ctx context.Context) ([]string, error) { return f.off, ctx.Err() }
 
 func (f *fake) do(ctx context.Context, g wire.ShardID, serve func(*perm.Table)) error {
 	if f.refuses[g] == client.ErrUnavailable {
@@ -57,7 +57,7 @@ func (f *fake) do(ctx context.Context, g wire.ShardID, serve func(*perm.Table)) 
 	return nil
 }
 
-func (f *fake) Page(ctx context.Context, g wire.ShardID, ask perm.UsersRequest) (reply perm.UsersReply, err error) {
+func (f *fake) UsersPage(ctx context.Context, g wire.ShardID, ask perm.UsersRequest) (reply perm.UsersReply, err error) {
 	err = f.do(ctx, g, func(t *perm.Table) {
 		if reply.Digest = t.Digest(); reply.Digest != ask.Digest {
 			reply.Records, reply.More = perm.Page(t.After(ask.After))
@@ -67,7 +67,7 @@ func (f *fake) Page(ctx context.Context, g wire.ShardID, ask perm.UsersRequest) 
 	return reply, err
 }
 
-func (f *fake) Set(ctx context.Context, g wire.ShardID, records []perm.Encoded) error {
+func (f *fake) SetUsers(ctx context.Context, g wire.ShardID, records []perm.Encoded) error {
 	return f.do(ctx, g, func(t *perm.Table) {
 		for i := range records {
 			*t = t.Merge(records[i].Record())

@@ -28,10 +28,10 @@ const settleWait = time.Duration(perm.ConfirmedFor + perm.ConfirmedFor/50)
 // After a [*ShardsError], some shards may have the records, and the others get them by themselves
 // when they work again. Write waits for a shard until the context ends.
 func Write(ctx context.Context, c *client.Client, records ...perm.Record) error {
-	return write(ctx, extra.Client(c), records)
+	return write(ctx, extra.Of(c), records)
 }
 
-func write(ctx context.Context, c extra.Users, records []perm.Record) error {
+func write(ctx context.Context, c cluster, records []perm.Record) error {
 	for i := range records {
 		if err := records[i].Check(); err != nil {
 			return err
@@ -50,7 +50,7 @@ func write(ctx context.Context, c extra.Users, records []perm.Record) error {
 	if err != nil {
 		return err
 	}
-	if names, err := c.ClearNodes(ctx); err != nil {
+	if names, err := c.PlaintextNodes(ctx); err != nil {
 		return fmt.Errorf("nothing was changed, because the nodes could not be asked whether they encrypt: %w", err)
 	} else if len(names) > 0 {
 		return fmt.Errorf("%w, and it is off on %s: set encryption to on or required there, and restart", ErrOff, strings.Join(names, ", "))
@@ -100,7 +100,7 @@ func (r *Reader) writeShard(ctx context.Context, g wire.ShardID, all, given perm
 	slices.SortStableFunc(rest, func(a, b *perm.Record) int { return room(a) - room(b) })
 	for rest = append(rest, admins...); len(rest) > 0; {
 		page, _ := perm.Page(slices.Values(rest))
-		if err := r.cluster.Set(ctx, g, page); err != nil {
+		if err := r.cluster.SetUsers(ctx, g, page); err != nil {
 			return err
 		}
 		rest = rest[len(page):]

@@ -220,7 +220,7 @@ func (r *backupRun) timestamp(ctx context.Context) (time.Time, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.reach.Timeout)
 	defer cancel()
-	s, err := r.db.Snapshot(extra.Brief(ctx))
+	s, err := extra.Of(r.db).BriefSnapshot(ctx)
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -65,7 +65,7 @@ func writeLastTimestamps(ctx context.Context, node *server.Node, keys wire.Keys)
 	defer db.Close()
 	// Only the second one lets a journal show that the first one and earlier outcomes are chosen.
 	for range 2 {
-		s, err := db.Snapshot(extra.Brief(ctx))
+		s, err := extra.Of(db).BriefSnapshot(ctx)
 		if err != nil {
 			return err
 		}

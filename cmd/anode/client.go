@@ -17,11 +17,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/cmd/anode/internal/config"
 	"github.com/anodekv/anode/cmd/anode/internal/setup"
 	"github.com/anodekv/anode/internal/auth/keyfile"
 	"github.com/anodekv/anode/internal/auth/login"
+	"github.com/anodekv/anode/internal/baseport"
 	"github.com/anodekv/anode/internal/parse"
 	"github.com/anodekv/anode/txn"
 )
@@ -215,7 +215,7 @@ func notConnected(c *config.Client, err error) error {
 	if errors.Is(err, client.ErrDenied) {
 		return fmt.Errorf("cannot log in at %s: %w", servers, err)
 	}
-	if errors.Is(err, extra.ErrNotBootstrapped) { // a node has answered, so address and key are right
+	if errors.Is(err, baseport.ErrNotBootstrapped) { // a node has answered, so address and key are right
 		return fmt.Errorf("cannot connect to %s within %v: %w", servers, c.Timeout, err)
 	}
 	hint := "if the cluster has keys, set --key-file"

@@ -34,7 +34,7 @@ Exit codes:
 		RunE: func(cmd *cobra.Command, args []string) error {
 			prefix := cmp.Or(args...)
 			return withClient(cmd, func(ctx context.Context, db *client.Client) error {
-				n, bytes, err := extra.Client(db).CountBytes(ctx, prefix)
+				n, bytes, err := extra.Of(db).CountBytes(ctx, prefix)
 				if err != nil {
 					return err
 				}

@@ -57,8 +57,8 @@ func leaveClosed(t *testing.T, cluster *anodetest.Cluster) {
 	db, err := client.Open(t.Context(), cluster.Config())
 	succeeds(t, err)
 	defer db.Close()
-	last, _, err := extra.Client(db).LastRestore(t.Context())
-	succeeds(t, err, extra.Client(db).SetGate(t.Context(), last+1, true))
+	last, _, err := extra.Of(db).LastRestore(t.Context())
+	succeeds(t, err, extra.Of(db).SetGate(t.Context(), last+1, true))
 }
 
 func TestDumpAndRestore(t *testing.T) {

@@ -54,7 +54,7 @@ func deletePrefixes(ctx context.Context, cmd *cobra.Command, db *client.Client, 
 	total := 0
 	for _, prefix := range prefixes {
 		before := total
-		err := extra.Client(db).DeleteInSteps(ctx, prefix, timeout, func(keys int) {
+		err := extra.Of(db).DeleteInSteps(ctx, prefix, timeout, func(keys int) {
 			total += keys
 			fmt.Fprintf(progressWriter(), "%d keys\r", total)
 		})

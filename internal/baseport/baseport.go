@@ -23,6 +23,9 @@ import (
 var (
 	// ErrOtherKey means that an answer is not authentic under the client's keys.
 	ErrOtherKey = errors.New("a server answered under another key: configure the cluster's client key")
+	// ErrNotBootstrapped means that some nodes of the cluster have never run, or that none has
+	// data.
+	ErrNotBootstrapped = errors.New("the cluster is new and does not serve yet, or its nodes lack their volumes: start all of its nodes; `anode health` on a node says what is missing")
 
 	errNoLogin = errors.New("the cluster encrypts, and no node has answered the login")
 )

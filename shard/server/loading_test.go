@@ -170,12 +170,12 @@ func copiesDuringAStart(t *testing.T) string {
 		release()
 		s.nodes["n0"] = <-started
 	}()
-	s.eventually("n0 reports its load", func() bool { return len(extra.Client(s.db).Loading(t.Context())) == 1 })
+	s.eventually("n0 reports its load", func() bool { return len(extra.Of(s.db).Loading(t.Context())) == 1 })
 	var progress []string
-	copies, err := s.db.Copies(extra.WithWaiting(within(t, patience), func(replicas []string) {
+	copies, err := extra.Of(s.db).CopiesReporting(within(t, patience), func(replicas []string) {
 		progress = append(progress, replicas...)
 		release()
-	}))
+	})
 	if err != nil || len(copies) != 1 || copies[0].Node != "n0" || !strings.Contains(fmt.Sprint(progress), "shard 0 on n0: recovering: the replica loads") {
 		return fmt.Sprintf("the copies are %v, after %q: %v", copies, progress, err)
 	}

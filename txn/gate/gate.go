@@ -7,11 +7,22 @@
 package gate
 
 import (
+	"errors"
+
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/internal/wire/codec"
 	"github.com/anodekv/anode/txn"
+)
+
+var (
+	// ErrRestoring matches the errors of calls that have failed because a restore has closed a
+	// shard.
+	ErrRestoring = errors.New("closed by a restore")
+	// ErrOtherRestore means that another restore has closed a shard, or that an operator has given
+	// this one up.
+	ErrOtherRestore = errors.New("another restore has begun, or this one was given up")
 )
 
 // Gate says whether a restore has closed a shard. The zero value is open. Of two gates a shard

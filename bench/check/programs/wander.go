@@ -117,8 +117,8 @@ func (w *Worker) wanderByHand(ctx context.Context) {
 func (t Tx) roam(ctx context.Context) error {
 	steps := []func(context.Context) error{t.readMember, t.readMember, t.readMember, t.scanMembers}
 	if t.w.Chance(0.15) {
-		extra.Txn(t.Txn).SetMeter(boundless{})
-		extra.Txn(t.Txn).SetRelated(func(string) string { return t.w.Keys.Key(Set, 0) + "/" })
+		extra.Of(t.Txn).SetMeter(boundless{})
+		extra.Of(t.Txn).SetRelated(func(string) string { return t.w.Keys.Key(Set, 0) + "/" })
 		steps = []func(context.Context) error{t.probeMembers, t.guessMember, t.scanPrefetched, t.countMember}
 	}
 	for range 1 + t.w.Rand.IntN(3) {
@@ -191,7 +191,7 @@ func (boundless) Add(int) error { return nil }
 func (t Tx) probeMembers(ctx context.Context) error {
 	keys := []string{t.w.anyMember(), t.w.anyMember()}
 	t.Record.Used(Use{Kind: UseRead, Keys: keys})
-	exist, err := extra.Txn(t.Txn).Exist(ctx, keys)
+	exist, err := extra.Of(t.Txn).Exist(ctx, keys)
 	if err != nil {
 		return err
 	}
@@ -207,7 +207,7 @@ func (t Tx) probeMembers(ctx context.Context) error {
 // guessMember assumes that a key is absent, and then finds out.
 func (t Tx) guessMember(ctx context.Context) error {
 	key := t.w.anyMember()
-	tx := extra.Txn(t.Txn)
+	tx := extra.Of(t.Txn)
 	t.Record.Used(Use{Kind: UseRead, Keys: []string{key}})
 	if !tx.Known(key) {
 		tx.Assume(key, nil)
@@ -225,8 +225,8 @@ func (t Tx) guessMember(ctx context.Context) error {
 func (t Tx) scanPrefetched(ctx context.Context) error {
 	o, universe := t.w.anyScan()
 	t.Record.Used(Use{Kind: UseScan, Prefix: o.Prefix})
-	if fetched, _ := extra.Txn(t.Txn).HasPage(extra.Query{Scan: o}); !fetched {
-		if err := extra.Txn(t.Txn).PrefetchPages(ctx, []extra.Query{{Scan: o}}, prefetchBytes); err != nil {
+	if fetched, _ := extra.Of(t.Txn).HasPage(extra.Query{Scan: o}); !fetched {
+		if err := extra.Of(t.Txn).PrefetchPages(ctx, []extra.Query{{Scan: o}}, prefetchBytes); err != nil {
 			return err
 		}
 	}
@@ -239,7 +239,7 @@ func (t Tx) countMember(ctx context.Context) error {
 	key := t.w.anyMember()
 	prefix := key[:strings.LastIndex(key, "/")+1]
 	t.Record.Used(Use{Kind: UseScan, Prefix: prefix})
-	n, counted, err := extra.Txn(t.Txn).Count(ctx, extra.Scan{Prefix: prefix, Start: key, End: key + "\x00"})
+	n, counted, err := extra.Of(t.Txn).Count(ctx, client.ScanOptions{Prefix: prefix, Start: key, End: key + "\x00"})
 	if counted && n == 0 {
 		t.Record.Op(check.Read(key, check.Absent))
 	}

@@ -50,6 +50,8 @@ type Call struct {
 	ID      txn.ID             // of Outcome
 	// InTurn means that the caller of a Turn has one already, so others may wait for it.
 	InTurn bool
+	// KeepsAlive means that the call renews a lock, or the like. It waits only behind such calls.
+	KeepsAlive bool
 	// Layout is the one in which the call was made. If any will do, it is nil until the start.
 	Layout *slots.Layout
 

@@ -1,11 +1,9 @@
 package conn
 
 import (
-	"context"
 	"math"
 	"slices"
 
-	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn/coordinator"
 	"github.com/anodekv/anode/txn/slots"
@@ -49,7 +47,7 @@ const (
 	continues            // its transaction has a turn, or reads that become outdated
 	awaitsIteration
 	awaitsChanges
-	keepsAlive // see [extra.KeepAlive]
+	keepsAlive // see [Call.KeepsAlive]
 )
 
 type size uint8
@@ -64,11 +62,11 @@ const (
 
 // measure sets the demand of a call, except for its class. If slots move before the call starts, it
 // counts at their former owners.
-func (k *Call) measure(ctx context.Context, l *slots.Layout) {
+func (k *Call) measure(l *slots.Layout) {
 	bytes := k.findShards(l) + k.Done.AnswerBytes
 	k.cost = 1 + bytes/unit
 	k.several = len(k.shards) > 1
-	k.purpose = k.findPurpose(ctx)
+	k.purpose = k.findPurpose()
 	switch {
 	case bytes > largeBytes:
 		k.size = huge
@@ -91,11 +89,11 @@ func (k *Call) countsAsSmall() bool {
 	return k != nil && k.size < large && k.Done.AnswerBytes == 0 && slices.ContainsFunc(k.claims, isShared)
 }
 
-func (k *Call) findPurpose(ctx context.Context) purpose {
+func (k *Call) findPurpose() purpose {
 	switch {
 	case k.kind == Watch && k.Round[0].Need == 0:
 		return awaitsChanges
-	case extra.KeepsAlive(ctx):
+	case k.KeepsAlive:
 		return keepsAlive
 	case k.kind == Turn && !k.InTurn:
 		return awaitsIteration

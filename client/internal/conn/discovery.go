@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/auth/login"
 	"github.com/anodekv/anode/internal/baseport"
 	"github.com/anodekv/anode/internal/env"
@@ -201,7 +200,7 @@ var errOutvoted = errors.New("the node that has answered has the data directory 
 
 func (d *Discovery) accept(bootstrap uint64, body []byte) error {
 	if bootstrap == 0 && !d.cfg.Monitor {
-		return extra.ErrNotBootstrapped
+		return baseport.ErrNotBootstrapped
 	}
 	var r txn.TopologyReply
 	if err := txn.TopologyReplyBody.Decode(body, &r); err != nil {

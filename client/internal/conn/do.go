@@ -49,7 +49,7 @@ func (c *Conn) submit(ctx context.Context, k *Call) error {
 		return ErrUnsent
 	}
 	k.stage, k.cancelled, k.retried, k.only = queued, false, false, false
-	k.measure(ctx, c.Layout())
+	k.measure(c.Layout())
 	if c.tryDirect(k) {
 		c.awaitDirect(ctx, k)
 		return nil

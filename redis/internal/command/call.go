@@ -178,7 +178,7 @@ func (c *call) exist(keys ...string) []bool {
 		c.require(acl.Read, key)
 	}
 	c.guess(keys)
-	found, err := extra.Txn(c.tx).Exist(c.ctx, keys)
+	found, err := extra.Of(c.tx).Exist(c.ctx, keys)
 	check(err)
 	c.countLookups(len(keys), existing(found))
 	return found

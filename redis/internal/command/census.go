@@ -63,7 +63,7 @@ type sample struct {
 
 // Take counts the keys. It needs all shards, and is not safe for concurrent use.
 func (c *Census) Take(ctx context.Context, s *Store) (result Keyspace, err error) {
-	snapshot, err := s.db.Snapshot(extra.Brief(ctx))
+	snapshot, err := extra.Of(s.db).BriefSnapshot(ctx)
 	if err != nil {
 		return Keyspace{}, err
 	}
@@ -74,7 +74,7 @@ func (c *Census) Take(ctx context.Context, s *Store) (result Keyspace, err error
 		read, whole, err := v.advance(ctx, snapshot, db)
 		if v.keys = v.last.keys; err == nil && !whole {
 			if v.keys, err = s.countDatabase(ctx, db); err == nil { // it can take longer than the snapshot lasts
-				snapshot, err = s.db.Snapshot(extra.Brief(ctx))
+				snapshot, err = extra.Of(s.db).BriefSnapshot(ctx)
 			}
 		}
 		if err != nil {
@@ -140,7 +140,7 @@ func (v *survey) estimate(whole bool) KeyCount {
 // countDatabase counts the keys of a database at one instant.
 func (s *Store) countDatabase(ctx context.Context, db encoding.DB) (int64, error) {
 	if db == 0 {
-		return extra.Client(s.db).CountFrom(ctx, encoding.Escaped)
+		return extra.Of(s.db).CountFrom(ctx, encoding.Escaped)
 	}
 	return s.db.Count(ctx, encoding.Prefix(db))
 }

@@ -126,7 +126,7 @@ func (cl *cleaner) pass(ctx context.Context) error {
 // orphans returns the collections without a root. It reads owner keys and roots at one moment,
 // because RENAME changes both.
 func (cl *cleaner) orphans(ctx context.Context, owners []string) (orphans []encoding.ID, err error) {
-	snapshot, err := cl.db.Snapshot(extra.Brief(ctx))
+	snapshot, err := extra.Of(cl.db).BriefSnapshot(ctx)
 	if err != nil {
 		return nil, err
 	}

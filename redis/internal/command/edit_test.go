@@ -22,7 +22,7 @@ func (unlimited) Add(int) error { return nil }
 func (h *harness) metered() *client.Txn {
 	tx := h.db.Begin()
 	h.t.Cleanup(tx.Rollback)
-	extra.Txn(tx).SetMeter(unlimited{})
+	extra.Of(tx).SetMeter(unlimited{})
 	return tx
 }
 

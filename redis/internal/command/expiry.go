@@ -56,7 +56,7 @@ func (c *call) now() time.Time {
 func (c *call) expiryOf(key string) expiry {
 	at, err := c.tx.Expires(c.ctx, key)
 	check(err)
-	return expiry{at: namedTime(at), ttl: extra.Txn(c.tx).WrittenTTL(key)}
+	return expiry{at: namedTime(at), ttl: extra.Of(c.tx).WrittenTTL(key)}
 }
 
 // parse returns the expiry that argument i names. The number must not be below least.

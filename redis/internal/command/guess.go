@@ -81,12 +81,12 @@ func (g *Guesses) beginCommand(name string) {
 
 // Verify reads the keys that were guessed. The transaction may commit only if it returns nil.
 func (g *Guesses) Verify(ctx context.Context) error {
-	if err := extra.Txn(g.tx).ReadAssumed(ctx, g.guessed); err != nil {
+	if err := extra.Of(g.tx).ReadAssumed(ctx, g.guessed); err != nil {
 		return err
 	}
 	var err error
 	for _, p := range g.predictions {
-		right := extra.Txn(g.tx).Holds(p.key, p.value)
+		right := extra.Of(g.tx).Holds(p.key, p.value)
 		if p.site.record(right); p.used && !right {
 			err = ErrWrongGuess
 		}
@@ -100,7 +100,7 @@ func (g *Guesses) Committed() {
 	if !g.predicted {
 		return
 	}
-	extra.Txn(g.tx).EachKnown(func(key string, value []byte) {
+	extra.Of(g.tx).EachKnown(func(key string, value []byte) {
 		if !encoding.OnlyScanned(key) {
 			g.hints.set(key, value)
 		}
@@ -131,7 +131,7 @@ func (c *call) guess(keys []string) {
 	}
 	first, sure := len(g.predictions), !g.cautious
 	for i, key := range keys {
-		if extra.Txn(c.tx).Known(key) || slices.Contains(keys[:i], key) {
+		if extra.Of(c.tx).Known(key) || slices.Contains(keys[:i], key) {
 			continue
 		}
 		value := g.hints.get(key)
@@ -141,7 +141,7 @@ func (c *call) guess(keys []string) {
 	}
 	for i := first; sure && i < len(g.predictions); i++ {
 		p := &g.predictions[i]
-		extra.Txn(c.tx).Assume(p.key, p.value)
+		extra.Of(c.tx).Assume(p.key, p.value)
 		p.used, g.guessed = true, append(g.guessed, p.key)
 	}
 }

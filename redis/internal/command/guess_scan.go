@@ -19,7 +19,7 @@ const (
 
 // atHand reports whether a read of a key will probably need no round trip.
 func (g *Guesses) atHand(key string) bool {
-	return extra.Txn(g.tx).Known(key) || g.hints.get(key) != nil
+	return extra.Of(g.tx).Known(key) || g.hints.get(key) != nil
 }
 
 // allByName is [collection.all] for a small collection in a script. A scan cannot be guessed, so it
@@ -55,7 +55,7 @@ func (o *collection) allByName() []element {
 // returns those that are left, or none if yield wants no more. Unlike a scan, reads of their keys
 // can be guessed, and also serve the later scripts of the transaction.
 func (l list) byIndex(all ranks, end side, yield func(position int64, value []byte) bool) (rest ranks) {
-	c, tx := l.c, extra.Txn(l.c.tx)
+	c, tx := l.c, extra.Of(l.c.tx)
 	positionOf := func(i int64) int64 {
 		if end == back {
 			return all.first + all.n - 1 - i

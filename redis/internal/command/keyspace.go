@@ -37,9 +37,9 @@ func (c *call) scanner() (scan scanFunc, done func()) {
 	if c.tx != nil {
 		return c.tx.Scan, func() {}
 	}
-	snapshot, err := c.store.db.Snapshot(extra.Brief(c.ctx))
+	snapshot, err := extra.Of(c.store.db).BriefSnapshot(c.ctx)
 	check(err)
-	return snapshot.Scan, extra.Client(c.store.db).KeepVersions(snapshot.Time())
+	return snapshot.Scan, extra.Of(c.store.db).KeepVersions(snapshot)
 }
 
 // keyspace returns the keys in a range of the database that the user may read. Only these count
@@ -177,7 +177,7 @@ func dbsize(c *call) {
 		c.w.Int(total)
 		return
 	}
-	total, counted, err := extra.Txn(c.tx).Count(c.ctx, extra.Scan(wholeDatabase(c.db)))
+	total, counted, err := extra.Of(c.tx).Count(c.ctx, wholeDatabase(c.db))
 	check(err)
 	if !counted {
 		for range c.keyspace("", client.ScanOptions{KeysOnly: true}) {
@@ -231,7 +231,7 @@ func keysOf(pairs iter.Seq2[client.Pair, error]) (keys []string, err error) {
 // the whole time.
 func (s *Store) eachPage(ctx context.Context, opts client.ScanOptions, fn func(keys []string) error) error {
 	for opts.Limit, opts.KeysOnly = pageKeys+1, true; ; {
-		snapshot, err := s.db.Snapshot(extra.Brief(ctx))
+		snapshot, err := extra.Of(s.db).BriefSnapshot(ctx)
 		if err != nil {
 			return err
 		}

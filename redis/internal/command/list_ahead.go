@@ -85,7 +85,7 @@ func appendEnd(keys []string, root *encoding.Root, end side, n int64) []string {
 // elements that its pops will take. Otherwise each pop would need a round trip of its own.
 func (s *Store) Prefetch(ctx context.Context, tx *client.Txn, keys []string, pops Pops, limit int) error {
 	if len(pops) == 0 {
-		return extra.Txn(tx).Prefetch(ctx, keys, limit)
+		return extra.Of(tx).Prefetch(ctx, keys, limit)
 	}
 	var roots, guessed, elements []string
 	for at, n := range pops {
@@ -100,7 +100,7 @@ func (s *Store) Prefetch(ctx context.Context, tx *client.Txn, keys []string, pop
 	}
 	first := slices.Concat(keys, roots, guessed)
 	slices.Sort(first)
-	if err := extra.Txn(tx).Prefetch(ctx, slices.Compact(first), limit); err != nil {
+	if err := extra.Of(tx).Prefetch(ctx, slices.Compact(first), limit); err != nil {
 		return err
 	}
 	values, err := tx.GetAll(ctx, roots...)
@@ -114,5 +114,5 @@ func (s *Store) Prefetch(ctx context.Context, tx *client.Txn, keys []string, pop
 		}
 	}
 	slices.Sort(elements)
-	return extra.Txn(tx).Prefetch(ctx, slices.Compact(elements), limit)
+	return extra.Of(tx).Prefetch(ctx, slices.Compact(elements), limit)
 }

@@ -74,8 +74,8 @@ func (cl *cleaner) deleteOutside(ctx context.Context, id encoding.ID, name strin
 	tx, memory := cl.db.Begin(), cl.Budget.Account()
 	defer memory.Release()
 	defer tx.Rollback()
-	extra.Txn(tx).SetMeter(&memory)
-	if _, err := extra.Txn(tx).Exist(ctx, keys); err != nil {
+	extra.Of(tx).SetMeter(&memory)
+	if _, err := extra.Of(tx).Exist(ctx, keys); err != nil {
 		return err
 	}
 	first, end, err := cl.boundsOf(ctx, id, name)

@@ -27,13 +27,13 @@ func (g *Guesses) Preload(ctx context.Context, db *client.Client, keys []string)
 	if g == nil || len(keys) < leastPreloaded {
 		return nil
 	}
-	keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !extra.Txn(g.tx).Known(key) })
+	keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !extra.Of(g.tx).Known(key) })
 	values, err := g.tx.GetAll(ctx, keys...)
 	var scans []extra.Query
 	for i, value := range values {
 		if root, ok := encoding.DecodeRoot(value); ok && isSmall(&root) {
-			scan := extra.Query{Scan: extra.Scan{Prefix: root.Elements(), Limit: 4 * smallCollection}}
-			if fetched, _ := extra.Txn(g.tx).HasPage(scan); !fetched && len(scan.Prefix) < encoding.MaxKeyBytes && db.ShardOf(scan.Prefix) == db.ShardOf(keys[i]) {
+			scan := extra.Query{Scan: client.ScanOptions{Prefix: root.Elements(), Limit: 4 * smallCollection}}
+			if fetched, _ := extra.Of(g.tx).HasPage(scan); !fetched && len(scan.Scan.Prefix) < encoding.MaxKeyBytes && db.ShardOf(scan.Scan.Prefix) == db.ShardOf(keys[i]) {
 				scans = append(scans, scan)
 			}
 		}
@@ -41,13 +41,13 @@ func (g *Guesses) Preload(ctx context.Context, db *client.Client, keys []string)
 	if len(scans) < leastPreloaded {
 		return err
 	}
-	return extra.Txn(g.tx).PrefetchPages(ctx, scans, maxPreloadedBytes)
+	return extra.Of(g.tx).PrefetchPages(ctx, scans, maxPreloadedBytes)
 }
 
 // preloaded reports whether a scan of all elements needs no round trip.
 func (o *collection) preloaded() (enough bool) {
 	if o.c.guesses != nil && isSmall(&o.Root) {
-		_, enough = extra.Txn(o.c.tx).HasPage(extra.Query{Scan: extra.Scan{Prefix: o.prefix}})
+		_, enough = extra.Of(o.c.tx).HasPage(extra.Query{Scan: client.ScanOptions{Prefix: o.prefix}})
 	}
 	return enough
 }
@@ -92,7 +92,7 @@ func (o *collection) getAll(keys []string) [][]byte {
 	}
 	values := make([][]byte, len(keys))
 	for i, key := range keys {
-		if extra.Txn(o.c.tx).Known(key) {
+		if extra.Of(o.c.tx).Known(key) {
 			values[i] = o.c.get(key)
 		} else {
 			values[i] = scanned[key]

@@ -5,14 +5,15 @@ import (
 	"math"
 	"slices"
 
+	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/extra"
 )
 
 // This file asks the shards for ranges of the elements of a collection.
 
 // rangeOf returns the scan of the elements from start up to end. A limit of 0 is none.
-func (o *collection) rangeOf(start, end string, reverse bool, limit int64) extra.Scan {
-	return extra.Scan{
+func (o *collection) rangeOf(start, end string, reverse bool, limit int64) client.ScanOptions {
+	return client.ScanOptions{
 		Prefix: o.prefix, Start: o.elementKey(start), End: o.elementKey(end),
 		Reverse: reverse, Limit: int(min(limit, math.MaxInt32)),
 	}
@@ -37,11 +38,11 @@ func (o *collection) scan(start, end string, reverse bool, limit int64) iter.Seq
 }
 
 // prefetch fetches the first pages of several scans in one round trip.
-func (o *collection) prefetch(scans ...extra.Scan) {
+func (o *collection) prefetch(scans ...client.ScanOptions) {
 	if !o.stored || o.preloaded() {
 		return
 	}
-	tx := extra.Txn(o.c.tx)
+	tx := extra.Of(o.c.tx)
 	queries := make([]extra.Query, len(scans))
 	for i, scan := range scans {
 		queries[i].Scan = scan
@@ -68,17 +69,17 @@ func (z sortedSet) countAtShard(in interval) (n int64, counted bool) {
 	}
 	of := z.rangeOf(in.start, in.end, false, 0)
 	z.c.rehearseScan(extra.Query{Scan: of, Counts: true})
-	n, counted, err := extra.Txn(z.c.tx).Count(z.c.ctx, of)
+	n, counted, err := extra.Of(z.c.tx).Count(z.c.ctx, of)
 	check(err)
 	return n, counted
 }
 
 // suffixesWith returns the suffixes of those elements of a scan that have a value. The limit of the
 // scan only says how many of them the caller will probably take.
-func (o *collection) suffixesWith(value []byte, in extra.Scan) iter.Seq[string] {
+func (o *collection) suffixesWith(value []byte, in client.ScanOptions) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		o.c.rehearseScan(extra.Query{Scan: in, Searches: true, Value: string(value)})
-		for key, err := range extra.Txn(o.c.tx).Search(o.c.ctx, in, value) {
+		for key, err := range extra.Of(o.c.tx).Search(o.c.ctx, in, value) {
 			check(err)
 			if !yield(key[len(o.prefix):]) {
 				return

@@ -81,8 +81,8 @@ func (r *Rehearsal) run(ctx context.Context, s *Store, tx *client.Txn, limit int
 			return len(r.keys)+len(r.scans) == before
 		})
 		slices.Sort(r.keys)
-		if err = extra.Txn(tx).Prefetch(ctx, slices.Compact(r.keys), limit); err == nil {
-			err = extra.Txn(tx).PrefetchPages(ctx, r.scans, limit)
+		if err = extra.Of(tx).Prefetch(ctx, slices.Compact(r.keys), limit); err == nil {
+			err = extra.Of(tx).PrefetchPages(ctx, r.scans, limit)
 		}
 	}
 	return err
@@ -90,7 +90,7 @@ func (r *Rehearsal) run(ctx context.Context, s *Store, tx *client.Txn, limit int
 
 // rehearseRead ends a rehearsed command if its transaction does not know some keys.
 func (c *call) rehearseRead(keys []string) {
-	if r := c.rehearsal; r != nil && slices.ContainsFunc(keys, func(key string) bool { return !extra.Txn(c.tx).Known(key) }) {
+	if r := c.rehearsal; r != nil && slices.ContainsFunc(keys, func(key string) bool { return !extra.Of(c.tx).Known(key) }) {
 		r.keys = append(r.keys, keys...)
 		check(errUnread)
 	}
@@ -99,7 +99,7 @@ func (c *call) rehearseRead(keys []string) {
 // rehearseScan ends a rehearsed command unless its transaction has all that a query needs.
 func (c *call) rehearseScan(q extra.Query) {
 	if r := c.rehearsal; r != nil {
-		fetched, enough := extra.Txn(c.tx).HasPage(q)
+		fetched, enough := extra.Of(c.tx).HasPage(q)
 		if !fetched && !slices.Contains(r.scans[max(len(r.scans)-fewKeys, 0):], q) {
 			r.scans = append(r.scans, q)
 		}
@@ -126,5 +126,5 @@ func (c *call) readListed(names []string) {
 	for i := range keys {
 		keys[i] = c.storedKey([]byte(names[i]))
 	}
-	check(extra.Txn(c.tx).Prefetch(c.ctx, keys, maxListedBytes))
+	check(extra.Of(c.tx).Prefetch(c.ctx, keys, maxListedBytes))
 }

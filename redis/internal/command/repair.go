@@ -40,7 +40,7 @@ func (s *Store) shardGenerations(ctx context.Context) (string, error) {
 	text := stamp.String()
 	// A stamp leaves out a shard that has lost data and has then given all its slots away. The
 	// version of such a shard has its generation.
-	layout := extra.Client(s.db).Layout()
+	layout := extra.Of(s.db).Layout()
 	for g := range wire.ShardID(layout.Shards()) {
 		if f := layout.Entry(g); len(f.Slots) == 0 && f.Version.Generation() > 0 {
 			text += fmt.Sprintf(",%d:%d", uint32(g), uint32(f.Version.Generation()))
@@ -92,7 +92,7 @@ type foundRoot struct {
 
 // repairFrom repairs the owner keys of the roots from a key on, as far as one snapshot read lasts.
 func (cl *cleaner) repairFrom(ctx context.Context, start string, disputed map[uint64]bool) (reached string, err error) {
-	snapshot, err := cl.db.Snapshot(extra.Brief(ctx))
+	snapshot, err := extra.Of(cl.db).BriefSnapshot(ctx)
 	if err != nil {
 		return start, err
 	}

@@ -107,7 +107,7 @@ func (r *Replies) repeat(c *call, cmd *Command) bool {
 // does not vouch for its elements.
 func originsOf(tx *client.Txn, keys []string) (origins []byte) {
 	for _, key := range keys {
-		value, origin := extra.Txn(tx).Stored(key)
+		value, origin := extra.Of(tx).Stored(key)
 		if value == nil {
 			return nil
 		}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/anodekv/anode/client/extra"
+	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/redis/internal/encoding"
 )
 
@@ -89,9 +89,9 @@ func (s *stream) byID(prefix string, first, last streamID, from side, limit int6
 }
 
 // ends returns the two scans of [stream.byID] that find the first and the last element.
-func (s *stream) ends(prefix string, first, last streamID) []extra.Scan {
+func (s *stream) ends(prefix string, first, last streamID) []client.ScanOptions {
 	start, end := prefix+first.Key(), prefix+last.Key()+"\x00"
-	return []extra.Scan{s.rangeOf(start, end, false, 1), s.rangeOf(start, end, true, 1)}
+	return []client.ScanOptions{s.rangeOf(start, end, false, 1), s.rangeOf(start, end, true, 1)}
 }
 
 // entries scans the stored entries from first to last. A limit of 0 is none.

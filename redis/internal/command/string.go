@@ -61,7 +61,7 @@ func (c *call) changeString(key string, old, s []byte) {
 func (c *call) editString(key string, old []byte, n int64, edit func(s []byte)) (length int64) {
 	checkLength(n)
 	c.require(acl.Write, key)
-	s := extra.Txn(c.tx).Editable(key, old, max(int(n), len(old)))
+	s := extra.Of(c.tx).Editable(key, old, max(int(n), len(old)))
 	edit(s)
 	c.changeString(key, old, s)
 	return int64(len(s))

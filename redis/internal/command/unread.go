@@ -90,10 +90,10 @@ func (u *Unread) Add(key string, s Step, w *resp.Writer) {
 // the commands must be retried with reads, which find the right error for each.
 func (u *Unread) Write(ctx context.Context, tx *client.Txn) error {
 	for key, total := range u.totals {
-		if extra.Txn(tx).Known(key) {
+		if extra.Of(tx).Known(key) {
 			return errUsedOtherwise
 		}
-		if err := extra.Txn(tx).Operate(ctx, key, total.write()); err != nil {
+		if err := extra.Of(tx).Operate(ctx, key, total.write()); err != nil {
 			return err
 		}
 	}

@@ -54,20 +54,20 @@ func (s versionScenario) run(h *harness) (wrong string) {
 	root, _ := encoding.DecodeRoot(value)
 	h.run("del l")
 
-	before := extra.Client(h.db).Readers()
+	before := extra.Of(h.db).Readers()
 	s.play(h, newCleaner(h.Store), root.ID)
-	if extra.Client(h.db).Readers() > before {
+	if extra.Of(h.db).Readers() > before {
 		return "a reader has outlived " + s.name
 	}
 	return ""
 }
 
 func versionsBetweenRanges(h *harness) (wrong string) {
-	before := extra.Client(h.db).Readers()
+	before := extra.Of(h.db).Readers()
 	c := &call{store: h.Store, ctx: h.t.Context()}
 	_, done := c.scanner()
 	defer done()
-	if extra.Client(h.db).Readers() <= before {
+	if extra.Of(h.db).Readers() <= before {
 		return "no versions are kept for the next range of a scan"
 	}
 	return ""

@@ -43,7 +43,7 @@ func (cfg *Config) grown(ctx context.Context, c *local.Cluster) (bool, error) {
 	if _, err := db.Snapshot(ctx); err != nil { // by which each shard confirms its slots
 		return false, fmt.Errorf("ask all shards: %w", err)
 	}
-	owned := extra.Client(db).Layout().Entry(wire.ShardID(cfg.Shards)).Slots.Count()
+	owned := extra.Of(db).Layout().Entry(wire.ShardID(cfg.Shards)).Slots.Count()
 	spare := (cfg.Shards+1)*c.Topology.Replicas(0) <= cfg.Nodes // there are more nodes than replicas
 	return owned >= topology.Slots/(cfg.Shards+1) && (spare || len(c.Node(cfg.Nodes).Status(ctx)) > 0), nil
 }

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/client/extra"
+	"github.com/anodekv/anode/txn/gate"
 	"github.com/anodekv/anode/txn/slots"
 )
 
@@ -176,7 +176,7 @@ func (w *restorer) writeBatch(ctx context.Context, pairs []client.Pair) error {
 			return nil
 		}
 		again := errors.Is(err, client.ErrOutcomeUnknown) || errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrOverloaded)
-		if !again || errors.Is(err, extra.ErrRestoring) || try == tries || ctx.Err() != nil {
+		if !again || errors.Is(err, gate.ErrRestoring) || try == tries || ctx.Err() != nil {
 			return err
 		}
 	}

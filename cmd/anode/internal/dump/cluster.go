@@ -90,7 +90,7 @@ func name(file, path string, link func(from, to string) error) error {
 func (d *Dump) To(ctx context.Context, stream io.Writer) (s Summary, err error) {
 	var copies []client.Copy
 	if d.Incomplete {
-		if copies, err = d.DB.Copies(extra.WithWaiting(ctx, d.waitsFor)); err != nil {
+		if copies, err = extra.Of(d.DB).CopiesReporting(ctx, d.waitsFor); err != nil {
 			return s, err
 		}
 	}
@@ -128,7 +128,7 @@ func (d *Dump) waitsFor(replicas []string) {
 // After a load, the shard gets the same time again to elect a leader.
 func (d *Dump) awaitStall(ctx context.Context, stalled *time.Timer) {
 	for loaded := false; wait.For(ctx, stalled.C); stalled.Reset(d.Timeout) {
-		loading := extra.Client(d.DB).Loading(ctx)
+		loading := extra.Of(d.DB).Loading(ctx)
 		if len(loading) > 0 {
 			d.waitsFor(loading)
 		} else if !loaded {
@@ -151,10 +151,10 @@ func (d *Dump) write(ctx context.Context, copies []client.Copy, stream io.Writer
 	if err != nil {
 		return s, explain(ctx, err)
 	}
-	head := Head{Cluster: d.DB.Cluster(), Shards: countOwners(extra.Client(d.DB).Layout()), Time: snapshot.Time().UnixNano()}
+	head := Head{Cluster: d.DB.Cluster(), Shards: countOwners(extra.Of(d.DB).Layout()), Time: snapshot.Time().UnixNano()}
 	for _, c := range copies {
 		i := Incomplete{Shard: c.Shard, Node: c.Node, Until: c.Time.UnixNano()}
-		if f := extra.Client(d.DB).Layout().Entry(wire.ShardID(c.Shard)); len(f.Sources) > 0 && len(f.Slots) > 0 && extra.PositionOf(c).Op < f.Version {
+		if f := extra.Of(d.DB).Layout().Entry(wire.ShardID(c.Shard)); len(f.Sources) > 0 && len(f.Slots) > 0 && extra.Of(d.DB).PositionOf(c).Op < f.Version {
 			i.Slots = f.Slots.String()
 		}
 		head.Incomplete = append(head.Incomplete, i)

@@ -30,7 +30,7 @@ type gates struct {
 func readGates(ctx context.Context, db *client.Client, timeout time.Duration) (*gates, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	restore, wasClosed, err := extra.Client(db).LastRestore(ctx)
+	restore, wasClosed, err := extra.Of(db).LastRestore(ctx)
 	return &gates{db: db, timeout: timeout, restore: restore, wasClosed: wasClosed}, err
 }
 
@@ -45,7 +45,7 @@ func (g *gates) open(ctx context.Context) error { return g.set(ctx, false) }
 func (g *gates) set(ctx context.Context, closed bool) error {
 	ctx, cancel := context.WithTimeout(ctx, g.timeout)
 	defer cancel()
-	return extra.Client(g.db).SetGate(ctx, g.restore, closed)
+	return extra.Of(g.db).SetGate(ctx, g.restore, closed)
 }
 
 // Abandon opens the shards that a restore has closed, and reports whether there were any. If that

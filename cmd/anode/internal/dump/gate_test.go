@@ -14,6 +14,7 @@ import (
 	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/server"
+	"github.com/anodekv/anode/txn/gate"
 )
 
 // emptied dumps the keys of a cluster and deletes them. Each call of the result returns a restore
@@ -69,7 +70,7 @@ func (c *resharded) wantClosed(when string) {
 		errs = append(errs, err, c.db.Put(ctx, movedKey(i), nil))
 	}
 	for i, err := range errs {
-		if !errors.Is(err, extra.ErrRestoring) || !errors.Is(err, client.ErrUnavailable) {
+		if !errors.Is(err, gate.ErrRestoring) || !errors.Is(err, client.ErrUnavailable) {
 			c.t.Fatalf("%s, call %d: %v", when, i, err)
 		}
 	}
@@ -186,7 +187,7 @@ func TestResumeNeitherWritesToNorClosesAClusterInUse(t *testing.T) {
 			t.Fatal("the erased key:", err)
 		}
 	}
-	if last, _, err := extra.Client(c.db).LastRestore(ctx); last != 1 || err != nil {
+	if last, _, err := extra.Of(c.db).LastRestore(ctx); last != 1 || err != nil {
 		t.Errorf("the shards were closed %d times: %v", last, err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/printable"
 	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn/gate"
 	"github.com/anodekv/anode/txn/slots"
 )
 
@@ -71,7 +72,7 @@ func (r *Restore) oneShard(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.Intact && !hasMoved(extra.Client(r.DB).Layout()) { // slots may come from a shard that has lost data
+	if r.Intact && !hasMoved(extra.Of(r.DB).Layout()) { // slots may come from a shard that has lost data
 		return r.confirm(ctx, selected, fmt.Sprintf("shard %d has never lost data, so a restore would only bring deleted keys back", *r.Shard))
 	}
 	if err := r.write(ctx, selected); err != nil {
@@ -161,7 +162,7 @@ func (r *Restore) update(ctx context.Context, fn func(context.Context, *client.T
 // awaitOwners waits until all shards have confirmed their slots, if some have ever moved. After an
 // accepted loss, a shard takes back those that it had released and that nobody has taken.
 func (r *Restore) awaitOwners(ctx context.Context) error {
-	if !hasMoved(extra.Client(r.DB).Layout()) {
+	if !hasMoved(extra.Of(r.DB).Layout()) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
@@ -183,7 +184,7 @@ func hasMoved(l *slots.Layout) bool {
 
 // slotsOf returns the present slots of a shard, if the dump can be one of its cluster.
 func (r *Restore) slotsOf(id uint32) (slots.Set, error) {
-	l := extra.Client(r.DB).Layout()
+	l := extra.Of(r.DB).Layout()
 	owned, all, owners := l.Entry(wire.ShardID(id)).Slots, uint32(l.Shards()), countOwners(l)
 	resharded := all != l.Bootstrap().Shards || hasMoved(l)
 	switch {
@@ -201,7 +202,7 @@ func (r *Restore) slotsOf(id uint32) (slots.Set, error) {
 // CheckEmpty returns an error if a cluster has keys, or if another restore has not ended.
 func CheckEmpty(ctx context.Context, db *client.Client, timeout time.Duration) error {
 	err := checkNoKeys(ctx, db, timeout)
-	if errors.Is(err, extra.ErrRestoring) {
+	if errors.Is(err, gate.ErrRestoring) {
 		return errUnfinished
 	}
 	return err
@@ -243,7 +244,7 @@ func (r *Restore) interrupted(ctx context.Context, err error, closed bool) error
 			progress, conflict, abandon)
 	case ctx.Err() != nil:
 		err = ctx.Err()
-	case errors.Is(err, extra.ErrOtherRestore), errors.Is(err, extra.ErrRestoring):
+	case errors.Is(err, gate.ErrOtherRestore), errors.Is(err, gate.ErrRestoring):
 		return fmt.Errorf("%s: %v\nHint: `anode status` says whether a restore has to be resumed", progress, err)
 	}
 	again := "anode restore --resume " + r.Flags + printable.Operands(r.File.name)
