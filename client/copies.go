@@ -81,22 +81,22 @@ func (c *Client) findCopies(ctx context.Context) ([]Copy, []replicaAt, error) {
 		return nil, nil, err
 	}
 	var all []Copy
-	for _, held := range found {
-		if held != nil {
-			all = append(all, *held)
+	for _, latest := range found {
+		if latest != nil {
+			all = append(all, *latest)
 		}
 	}
 	return all, slices.Concat(silent...), nil
 }
 
 // copyOf returns the latest copy of a shard, or nil if the shard has a leader.
-func (c *Client) copyOf(ctx context.Context, g wire.ShardID) (_ *Copy, silent []replicaAt, _ error) {
-	page := coordinator.Page{Shard: g, ScanRequest: txn.ScanRequest{Limit: 1, Linearizable: true}} // a leader may have just lost its followers
+func (c *Client) copyOf(ctx context.Context, shard wire.ShardID) (_ *Copy, silent []replicaAt, _ error) {
+	page := coordinator.Page{Shard: shard, ScanRequest: txn.ScanRequest{Limit: 1, Linearizable: true}} // a leader may have just lost its followers
 	_, err := c.pageWithin(ctx, times.LeaderWait, page)
 	if err == nil || !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrDataLoss) || errors.Is(err, gate.ErrRestoring) || ctx.Err() != nil {
 		return nil, nil, err
 	}
-	members := c.conn.Topology().Groups[g].Members
+	members := c.conn.Topology().Groups[shard].Members
 	if len(members) == 0 { // it was removed meanwhile
 		return nil, nil, nil
 	}
@@ -114,11 +114,11 @@ func (c *Client) copyOf(ctx context.Context, g wire.ShardID) (_ *Copy, silent []
 			return nil, nil, err
 		}
 		if err != nil {
-			silent = append(silent, replicaAt{uint32(g), members[r]})
+			silent = append(silent, replicaAt{uint32(shard), members[r]})
 		}
 	}
 	latest := slices.MaxFunc(copies, func(a, b Copy) int { return a.at.Compare(b.at) })
-	latest.Shard = uint32(g)
+	latest.Shard = uint32(shard)
 	return &latest, silent, ctx.Err()
 }
 
@@ -143,16 +143,16 @@ func (c *Client) holders(ctx context.Context, of slots.Set, at txn.Timestamp) (*
 		return l, shards
 	}
 	shards = nil
-	for g := range wire.ShardID(l.Shards()) {
-		if !l.Entry(g).Removed {
-			shards = append(shards, g)
+	for shard := range wire.ShardID(l.Shards()) {
+		if !l.Entry(shard).Removed {
+			shards = append(shards, shard)
 		}
 	}
 	return l, shards
 }
 
-func hasCopy(copies []Copy, g wire.ShardID) bool {
-	return slices.ContainsFunc(copies, func(held Copy) bool { return held.Shard == uint32(g) })
+func hasCopy(copies []Copy, shard wire.ShardID) bool {
+	return slices.ContainsFunc(copies, func(one Copy) bool { return one.Shard == uint32(shard) })
 }
 
 // dropForeign drops the pairs of a copy that another shard has taken. If the entries of two shards
@@ -163,8 +163,8 @@ func (c *cursor) dropForeign(s *shardCursor) {
 	}
 	own := c.layout.Entry(s.next.Shard)
 	var taken slots.Set
-	for g := range wire.ShardID(c.layout.Shards()) {
-		if other := c.layout.Entry(g); other.Changed > own.Changed {
+	for shard := range wire.ShardID(c.layout.Shards()) {
+		if other := c.layout.Entry(shard); other.Changed > own.Changed {
 			taken = taken.Union(other.Slots)
 		} else {
 			taken = taken.Union(other.Slots.Minus(own.Slots))
@@ -176,9 +176,9 @@ func (c *cursor) dropForeign(s *shardCursor) {
 // lastWrite returns the time of the last write in any copy.
 func lastWrite(copies []Copy) txn.Timestamp {
 	at := txn.Timestamp(1)
-	for _, held := range copies {
-		if held.Node != "" {
-			at = max(at, txn.Timestamp(held.Time.UnixNano()))
+	for _, one := range copies {
+		if one.Node != "" {
+			at = max(at, txn.Timestamp(one.Time.UnixNano()))
 		}
 	}
 	return at
@@ -194,14 +194,14 @@ func (c *cursor) readCopies() {
 	slices.SortStableFunc(c.shards, func(a, b shardCursor) int {
 		return cmp.Compare(c.layout.Entry(b.next.Shard).Changed, c.layout.Entry(a.next.Shard).Changed)
 	})
-	for _, held := range c.copies {
-		i := slices.IndexFunc(c.shards, func(s shardCursor) bool { return s.next.Shard == wire.ShardID(held.Shard) })
+	for _, one := range c.copies {
+		i := slices.IndexFunc(c.shards, func(s shardCursor) bool { return s.next.Shard == wire.ShardID(one.Shard) })
 		if i < 0 {
 			continue // the range has no keys there
 		}
 		s := &c.shards[i]
-		s.copyAt, s.more = held.at, s.more && held.Node != ""
-		s.next.Copy, s.next.Replica, s.next.Time, s.next.TimeOfDay = true, held.replica, 0, false
+		s.copyAt, s.more = one.at, s.more && one.Node != ""
+		s.next.Copy, s.next.Replica, s.next.Time, s.next.TimeOfDay = true, one.replica, 0, false
 	}
 }
 

@@ -47,7 +47,7 @@ func TestForkLeavesALockedTimestamp(t *testing.T) {
 		if _, err := tx.GetAll(ctx, "a"); err != nil {
 			return err
 		}
-		if runs++; extra.Of(tx).Held() {
+		if runs++; extra.Of(tx).AtLockedSnapshot() {
 			fork = tx.Fork()
 		}
 		if err := errors.Join(db.Put(ctx, "a", []byte{runs}), db.Put(ctx, "b", []byte{runs})); err != nil {

@@ -68,7 +68,7 @@ func (n *contention) hold(ctx context.Context, b *buffer, w *contender) error {
 		switch at, err := o.lockedTimestamp(ctx, "commit"); {
 		case err == nil:
 			b.at = at
-			n.held, n.hasQueued = true, true
+			n.atLockedSnapshot, n.hasQueued = true, true
 			return nil
 		case ctx.Err() != nil:
 			return err
@@ -96,8 +96,8 @@ func (o *ownTurn) commonPrefix(others turn.Spans) []byte {
 // of its timestamp. The commit then validates all of its reads.
 func (b *buffer) leaveTimestamp() { b.at = 0 }
 
-// sendHeld is send for an attempt that has read at a locked snapshot.
-func (n *contention) sendHeld(ctx context.Context, s sender, b *buffer, writes bool) error {
+// sendAtLockedSnapshot is send for an attempt that has read at a locked snapshot.
+func (n *contention) sendAtLockedSnapshot(ctx context.Context, s sender, b *buffer, writes bool) error {
 	o, rest := n.turn, b
 	if b.at != 0 && (!writes || !b.hasWritten()) {
 		rest = o.unlocked(b)
@@ -133,7 +133,7 @@ func (n *contention) sendHeld(ctx context.Context, s sender, b *buffer, writes b
 		return s.validate(ctx, rest)
 	}
 	b.leaveTimestamp()
-	n.held = false
+	n.atLockedSnapshot = false
 	return s.send(ctx, b, writes)
 }
 

@@ -59,8 +59,8 @@ func (t txnExtras) SetMeter(m memoryMeter) { t.bulk.meter = m }
 // there.
 func (t txnExtras) SetRelated(prefixOf func(key string) string) { t.bulk.related = prefixOf }
 
-// Held reports whether the attempt reads at a locked snapshot.
-func (t txnExtras) Held() bool { return t.contention.held }
+// AtLockedSnapshot reports whether the attempt reads at a locked snapshot.
+func (t txnExtras) AtLockedSnapshot() bool { return t.contention.atLockedSnapshot }
 
 // ReadVersions reads keys whose versions the commit must validate, and not only their values.
 func (t txnExtras) ReadVersions(ctx context.Context, keys []string) error {
@@ -231,7 +231,7 @@ func (o *ownTurn) addRelated(b *buffer, related func(key string) string) {
 func (t txnExtras) Stored(key string) (value []byte, origin [4 + 8 + 4]byte) {
 	e := t.find(key)
 	// The position in an answer about the past says nothing.
-	if !t.readOnly || t.contention.held || t.at != 0 || e == nil || !e.found {
+	if !t.readOnly || t.contention.atLockedSnapshot || t.at != 0 || e == nil || !e.found {
 		return nil, origin
 	}
 	shard, owned := e.layout.Of([]byte(key))

@@ -135,8 +135,8 @@ func (c *cursor) place(ctx context.Context) (err error) {
 	}
 	c.count, c.bytes = 0, 0
 	c.layout, c.shards = l, make([]shardCursor, len(shards))
-	for i, g := range shards {
-		c.shards[i] = shardCursor{more: true, next: coordinator.Page{Shard: g, ScanRequest: q}}
+	for i, shard := range shards {
+		c.shards[i] = shardCursor{more: true, next: coordinator.Page{Shard: shard, ScanRequest: q}}
 	}
 	c.readCopies()
 	return nil

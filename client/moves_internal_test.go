@@ -45,7 +45,7 @@ func MisjudgedLockedScan() string {
 		"at rest":       slots.NewLayout(topology.NewMap(2), 2, nil),
 		"during a move": slots.NewLayout(topology.NewMap(1), 2, released),
 	} {
-		n, b := contention{held: true, turn: &ownTurn{layout: l}}, buffer{readTime: readTime{at: 7}}
+		n, b := contention{atLockedSnapshot: true, turn: &ownTurn{layout: l}}, buffer{readTime: readTime{at: 7}}
 		n.turn.addAt(0, turn.Key([]byte("stays")), true, false)
 		cur := cursor{slots: slots.All(), request: txn.ScanRequest{Time: b.at}}
 		if err := n.beforeScan(context.Background(), &b, &cur); err != nil || b.at != 0 || cur.request.Time != 0 {

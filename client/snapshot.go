@@ -76,9 +76,9 @@ func (c *Client) snapshotBeside(ctx context.Context, copies []Copy) (*Snapshot, 
 	for {
 		s := &Snapshot{c: c, copies: copies, readTime: readTime{at: lastWrite(copies)}}
 		l, shards := c.holders(ctx, slots.All(), 0)
-		if shards = slices.DeleteFunc(shards, func(g wire.ShardID) bool { return hasCopy(copies, g) }); len(shards) == 0 {
-			for g := range wire.ShardID(l.Shards()) { // an earlier time would need former owners, too
-				s.at = max(s.at, txn.Timestamp(l.Entry(g).Changed)+1)
+		if shards = slices.DeleteFunc(shards, func(shard wire.ShardID) bool { return hasCopy(copies, shard) }); len(shards) == 0 {
+			for shard := range wire.ShardID(l.Shards()) { // an earlier time would need former owners, too
+				s.at = max(s.at, txn.Timestamp(l.Entry(shard).Changed)+1)
 			}
 			return s, nil
 		}

@@ -18,9 +18,9 @@ import (
 // have had some.
 func (c clientExtras) Serving() (shards []wire.ShardID) {
 	l := c.conn.Layout()
-	for g := range wire.ShardID(l.Shards()) {
-		if f := l.Entry(g); !f.Removed && (len(f.Slots) > 0 || f.Version != 0) {
-			shards = append(shards, g)
+	for shard := range wire.ShardID(l.Shards()) {
+		if f := l.Entry(shard); !f.Removed && (len(f.Slots) > 0 || f.Version != 0) {
+			shards = append(shards, shard)
 		}
 	}
 	return shards
@@ -48,15 +48,15 @@ func (c clientExtras) CheckLogin() error {
 }
 
 // UsersPage reads one page of the user records of a shard.
-func (c clientExtras) UsersPage(ctx context.Context, g wire.ShardID, page perm.UsersRequest) (perm.UsersReply, error) {
-	u := &conn.UsersCall{Shard: g, Page: page}
+func (c clientExtras) UsersPage(ctx context.Context, shard wire.ShardID, page perm.UsersRequest) (perm.UsersReply, error) {
+	u := &conn.UsersCall{Shard: shard, Page: page}
 	err := c.callUsers(ctx, "read users", u)
 	return u.Reply, err
 }
 
 // SetUsers stores user records at a shard. It returns when they are on its disks.
-func (c clientExtras) SetUsers(ctx context.Context, g wire.ShardID, records []perm.Encoded) error {
-	return c.callUsers(ctx, "write users", &conn.UsersCall{Shard: g, Set: records})
+func (c clientExtras) SetUsers(ctx context.Context, shard wire.ShardID, records []perm.Encoded) error {
+	return c.callUsers(ctx, "write users", &conn.UsersCall{Shard: shard, Set: records})
 }
 
 // callUsers makes a call for user records. Its errors name the shard.

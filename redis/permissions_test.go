@@ -207,7 +207,7 @@ var permissionScenarios = map[string]permissionScenario{
 		other.expect("[w/q job]")
 	},
 	"redis-step-unchecked": func(s *usersServer, root, ann *testClient) {
-		s.contended.add(stepKeys{"w/n": true})
+		s.delegated.add(stepKeys{"w/n": true})
 		ann.do("MULTI", "OK", "INCR w/n", "QUEUED", "GET r/a", "QUEUED")
 		resume := s.pause("get", ann, "EXEC")
 		s.grant("ann", perm.Permissions{Read: []string{""}})

@@ -185,7 +185,7 @@ func (s *server) transact(ctx context.Context, requests []*request, mayQueue boo
 	var unread unread
 	if writes {
 		s.pubsub.unconfirmedEvents.await(ctx)
-		unread.keys = s.contended.unreadOf(requests)
+		unread.keys = s.delegated.unreadOf(requests)
 		reads = slices.DeleteFunc(reads, unread.has)
 	}
 	memory := &requests[0].memory
@@ -196,7 +196,7 @@ func (s *server) transact(ctx context.Context, requests []*request, mayQueue boo
 		extra.Of(tx).SetMeter(memory)
 		extra.Of(tx).SetRelated(encoding.ElementsOf)
 		takeBack(requests)
-		unread.begin(tx, &s.contended, requests)
+		unread.begin(tx, &s.delegated, requests)
 		return s.guard(func() error {
 			err := s.prefetch(ctx, tx, requests, reads, &unread)
 			for i := 0; err == nil && i < len(requests); i++ {
@@ -226,7 +226,7 @@ func (s *server) transact(ctx context.Context, requests []*request, mayQueue boo
 	}
 	if unread.mustRead(err) {
 		memory.Release()
-		s.contended.forget(unread.keys)
+		s.delegated.forget(unread.keys)
 		return s.transact(ctx, requests, mayQueue)
 	}
 	return err
@@ -253,7 +253,7 @@ var errQueue = errors.New("the read should wait for the writers of this server")
 func (s *server) viewOrQueue(ctx context.Context, attempt func(context.Context, *client.Txn) error) error {
 	runs := 0
 	return s.db.View(ctx, func(ctx context.Context, tx *client.Txn) error {
-		if runs++; runs > 1 && !extra.Of(tx).Held() {
+		if runs++; runs > 1 && !extra.Of(tx).AtLockedSnapshot() {
 			return errQueue
 		}
 		return attempt(ctx, tx)
@@ -333,7 +333,7 @@ func (s *server) run(ctx context.Context, tx *client.Txn, r *request, unread *un
 			_, err = s.store.Run(ctx, tx, r.user, cl.db, cl.data, cl.args, r.w)
 			if err == nil {
 				r.computed = s.store.Replies.Note(r.computed, tx, cl.db, cl.data, cl.args, r.w, begin)
-				s.contended.noteLong(&cl, r.w.Buf[begin:])
+				s.delegated.noteLong(&cl, r.w.Buf[begin:])
 			}
 		case cl.eval != nil:
 			err = s.evaluate(ctx, tx, r.user, cl.eval, cl.args, cl.keys, r.w)

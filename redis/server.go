@@ -81,7 +81,7 @@ type server struct {
 	shares    shares
 	silences  silences
 	batches   batches
-	contended contendedKeys
+	delegated delegatedKeys
 	blocked   blocked
 	pubsub    pubsub
 	tracking  tracking

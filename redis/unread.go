@@ -17,30 +17,31 @@ import (
 // longString is the length from which on a string is left to its shard.
 const longString = 16 << 10
 
-// contendedKeys has the hashes of those keys. One stays until a shard has refused its steps, or
-// another takes its cell. A wrong answer costs only time.
-type contendedKeys struct{ cells [4096]atomic.Uint64 }
+// delegatedKeys has the hashes of the keys that the server leaves to their shards. A key stays
+// until a shard has refused its steps, or another key takes its cell. A wrong answer costs only
+// time.
+type delegatedKeys struct{ cells [4096]atomic.Uint64 }
 
-func (c *contendedKeys) cell(key string) (cell *atomic.Uint64, hash uint64) {
+func (d *delegatedKeys) cell(key string) (cell *atomic.Uint64, hash uint64) {
 	hash = xxhash.Sum64String(key)
-	return &c.cells[hash>>32%uint64(len(c.cells))], hash
+	return &d.cells[hash>>32%uint64(len(d.cells))], hash
 }
 
-func (c *contendedKeys) has(key string) bool {
-	cell, hash := c.cell(key)
+func (d *delegatedKeys) has(key string) bool {
+	cell, hash := d.cell(key)
 	return cell.Load() == hash
 }
 
-func (c *contendedKeys) add(keys stepKeys) {
+func (d *delegatedKeys) add(keys stepKeys) {
 	for key := range keys {
-		cell, hash := c.cell(key)
+		cell, hash := d.cell(key)
 		cell.Store(hash)
 	}
 }
 
-func (c *contendedKeys) forget(keys stepKeys) {
+func (d *delegatedKeys) forget(keys stepKeys) {
 	for key := range keys {
-		cell, hash := c.cell(key)
+		cell, hash := d.cell(key)
 		cell.CompareAndSwap(hash, 0)
 	}
 }
@@ -80,12 +81,12 @@ type unread struct {
 }
 
 // unreadOf chooses the keys that a transaction leaves unread.
-func (c *contendedKeys) unreadOf(requests []*request) stepKeys {
+func (d *delegatedKeys) unreadOf(requests []*request) stepKeys {
 	for _, r := range requests {
 		for _, cl := range r.calls() {
-			if len(cl.keys) == 1 && c.has(cl.keys[0]) {
+			if len(cl.keys) == 1 && d.has(cl.keys[0]) {
 				keys := stepKeysOf(requests)
-				maps.DeleteFunc(keys, func(key string, _ bool) bool { return !c.has(key) })
+				maps.DeleteFunc(keys, func(key string, _ bool) bool { return !d.has(key) })
 				return keys
 			}
 		}
@@ -94,22 +95,22 @@ func (c *contendedKeys) unreadOf(requests []*request) stepKeys {
 }
 
 // begin begins an attempt. Any but the first follows a conflict.
-func (u *unread) begin(tx *client.Txn, contended *contendedKeys, requests []*request) {
+func (u *unread) begin(tx *client.Txn, delegated *delegatedKeys, requests []*request) {
 	if u.tx != nil {
-		contended.add(stepKeysOf(requests))
+		delegated.add(stepKeysOf(requests))
 	}
 	u.tx = tx
 	u.steps = command.Unread{}
 }
 
 // noteLong leaves the key of an APPEND that has just run to its shard, if its string is long.
-func (c *contendedKeys) noteLong(cl *call, reply []byte) {
+func (d *delegatedKeys) noteLong(cl *call, reply []byte) {
 	if cl.data.Name != "append" || reply[0] != ':' {
 		return
 	}
 	length, _ := command.ParseInt(reply[1 : len(reply)-len("\r\n")])
 	if length >= longString {
-		c.add(stepKeys{cl.keys[0]: true})
+		d.add(stepKeys{cl.keys[0]: true})
 	}
 }
 

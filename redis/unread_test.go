@@ -56,8 +56,8 @@ func playSteps(t testing.TB) {
 				}
 				return replies
 			}
-			s.contended.forget(stepKeys{"read0": true})
-			s.contended.add(stepKeys{"unread0": true})
+			s.delegated.forget(stepKeys{"read0": true})
+			s.delegated.add(stepKeys{"unread0": true})
 			if got, want := play("unread"), play("read"); got != want {
 				t.Fatalf("%q gives %q, want %q", all, got, want)
 			}
@@ -71,7 +71,7 @@ func TestStepsReplyLikeReads(t *testing.T) { playSteps(t) }
 func playLateRefusal(t testing.TB) {
 	s := start(t, Config{})
 	s.dial().do("SET text abc", "OK")
-	s.contended.add(stepKeys{"text": true})
+	s.delegated.add(stepKeys{"text": true})
 	var batch []*request
 	for _, line := range []string{"SET other 1", "INCR text"} {
 		cl, _ := newCall(bytes.Fields([]byte(line)))

@@ -143,7 +143,7 @@ func (r *record) Used(u programs.Use) {
 }
 
 func (r *record) Seal(ctx context.Context, tx *client.Txn) error {
-	r.held = tx != nil && extra.Of(tx).Held()
+	r.held = tx != nil && extra.Of(tx).AtLockedSnapshot()
 	r.uncommitted = tx != nil && extra.Of(tx).Uncommitted()
 	r.afterSeq = r.process.overheard.seq
 	r.early = r.process.coord.Stats().FastCommits

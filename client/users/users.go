@@ -89,20 +89,20 @@ func (r *Reader) Read(ctx context.Context) (perm.Table, error) {
 	var mu sync.Mutex
 	timer := time.AfterFunc(time.Hour, stop)
 	defer timer.Stop()
-	err := r.eachShard(r.cluster.Serving(), func(g wire.ShardID) error {
-		table, err := r.readShard(deadline, g)
+	err := r.eachShard(r.cluster.Serving(), func(shard wire.ShardID) error {
+		table, err := r.readShard(deadline, shard)
 		if err == nil || errors.Is(err, client.ErrDenied) {
 			first.Do(func() { timer.Reset(r.patience) })
 		}
 		if e, ok := errors.AsType[*client.Error](err); ok && ctx.Err() == nil && errors.Is(e.Context, context.Canceled) {
 			e.Kind, e.Context = client.ErrUnavailable, nil // nobody has cancelled
 		}
-		if err != nil || table.Digest() == r.shards[g].Digest() {
+		if err != nil || table.Digest() == r.shards[shard].Digest() {
 			return err
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		r.shards[g], r.merged = table, r.merged.Union(table)
+		r.shards[shard], r.merged = table, r.merged.Union(table)
 		return nil
 	})
 	return r.merged, err
@@ -110,11 +110,11 @@ func (r *Reader) Read(ctx context.Context) (perm.Table, error) {
 
 // readShard returns the table of a shard. If it changes between two pages, each record is at least
 // as new as it was at the call.
-func (r *Reader) readShard(ctx context.Context, g wire.ShardID) (perm.Table, error) {
+func (r *Reader) readShard(ctx context.Context, shard wire.ShardID) (perm.Table, error) {
 	var records []perm.Record
-	old := r.shards[g]
+	old := r.shards[shard]
 	for ask := (perm.UsersRequest{Digest: old.Digest()}); ; {
-		page, err := r.cluster.UsersPage(ctx, g, ask)
+		page, err := r.cluster.UsersPage(ctx, shard, ask)
 		if err != nil || page.Digest == old.Digest() {
 			return old, err
 		}
@@ -134,8 +134,8 @@ func (r *Reader) eachShard(shards []wire.ShardID, do func(wire.ShardID) error) e
 	}
 	errs := make([]error, len(shards))
 	var wg sync.WaitGroup
-	for i, g := range shards {
-		wg.Go(func() { errs[i] = do(g) })
+	for i, shard := range shards {
+		wg.Go(func() { errs[i] = do(shard) })
 	}
 	wg.Wait()
 	if errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(errs) > 0 {

@@ -71,7 +71,7 @@ func write(ctx context.Context, c cluster, records []perm.Record) error {
 func (r *Reader) writeServing(ctx context.Context, all, given perm.Table) error {
 	var written []wire.ShardID
 	for shards := r.cluster.Serving(); len(shards) > 0; {
-		if err := r.eachShard(shards, func(g wire.ShardID) error { return r.writeShard(ctx, g, all, given) }); err != nil {
+		if err := r.eachShard(shards, func(shard wire.ShardID) error { return r.writeShard(ctx, shard, all, given) }); err != nil {
 			return err
 		}
 		written = append(written, shards...)
@@ -79,19 +79,19 @@ func (r *Reader) writeServing(ctx context.Context, all, given perm.Table) error 
 		if err != nil && !errors.Is(err, client.ErrDenied) { // a sender that has revoked itself learns no more
 			return &ShardsError{Reached: len(written), Failed: []error{err}}
 		}
-		shards = slices.DeleteFunc(serving, func(g wire.ShardID) bool { return slices.Contains(written, g) })
+		shards = slices.DeleteFunc(serving, func(shard wire.ShardID) bool { return slices.Contains(written, shard) })
 	}
 	return nil
 }
 
 // writeShard sends what a shard lacks of a table. It also sends the given records that the shard
 // has, because only the answer says that they are on its disks.
-func (r *Reader) writeShard(ctx context.Context, g wire.ShardID, all, given perm.Table) error {
+func (r *Reader) writeShard(ctx context.Context, shard wire.ShardID, all, given perm.Table) error {
 	var rest, admins []*perm.Record
 	for u := range all.All() {
 		switch {
-		case given.Get(u.ID) == nil && !r.shards[g].Lacks(u):
-		case r.shards[g].Get(u.ID).IsAdmin() && !u.IsAdmin():
+		case given.Get(u.ID) == nil && !r.shards[shard].Lacks(u):
+		case r.shards[shard].Get(u.ID).IsAdmin() && !u.IsAdmin():
 			admins = append(admins, u) // last, because one may be the sender's
 		default:
 			rest = append(rest, u)
@@ -100,7 +100,7 @@ func (r *Reader) writeShard(ctx context.Context, g wire.ShardID, all, given perm
 	slices.SortStableFunc(rest, func(a, b *perm.Record) int { return room(a) - room(b) })
 	for rest = append(rest, admins...); len(rest) > 0; {
 		page, _ := perm.Page(slices.Values(rest))
-		if err := r.cluster.SetUsers(ctx, g, page); err != nil {
+		if err := r.cluster.SetUsers(ctx, shard, page); err != nil {
 			return err
 		}
 		rest = rest[len(page):]

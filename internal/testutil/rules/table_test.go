@@ -72,7 +72,7 @@ var table = []row{
 
 	{packages: []string{"./client"},
 		never: []string{"./bpf/...", "./txn/mvcc", "./shard/admin", "./shard/engine", "./shard/offload", "./shard/replica", "./shard/server"}},
-	// Locks use only the public calls of a client, and its process.
+	// Locks use only the calls of a client, and its process.
 	{packages: []string{"./client/lock"}, never: []string{"./client/internal/conn", "./internal/wire/...", "./internal/transport/...",
 		"./internal/feature", "./paxos/...", "./txn/...", "./shard/..."}},
 	{packages: []string{"./examples/..."}, never: []string{"./internal/..."}},
