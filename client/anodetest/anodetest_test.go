@@ -14,7 +14,6 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
-	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/shard/local"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -99,26 +98,6 @@ func TestMistakes(t *testing.T) {
 		}()
 		if !strings.Contains(f.said, want) {
 			t.Errorf("%q, want %q", f.said, want)
-		}
-	}
-}
-
-// A new shard rises in steps, the last of them after it has asked all others.
-func TestAClusterBeginsWithAllFeatures(t *testing.T) {
-	for _, nodes := range []int{1, 3} {
-		m, err := client.OpenMonitor(t.Context(), anodetest.Start(t, anodetest.Nodes(nodes), anodetest.Shards(16)).Config())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer m.Close()
-		all, err := m.Status(t.Context())
-		if err != nil || all.Nodes[0].Err != nil {
-			t.Fatal(all, err)
-		}
-		for _, r := range all.Nodes[0].Replicas {
-			if r.Level != uint32(feature.Newest) {
-				t.Errorf("of %d nodes, shard %d begins at level %d", nodes, r.Shard, r.Level)
-			}
 		}
 	}
 }

@@ -73,7 +73,7 @@ func renewsAtOnce(ctx context.Context, p *place, before time.Time) bool {
 	deadline := before.Add(190 * time.Millisecond)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	return p.db.Update(ctx, p.renew) == nil && time.Now().Before(deadline)
+	return p.renewAt(ctx, time.Now()) == nil && time.Now().Before(deadline)
 }
 
 var storiesOfServices = []story{
