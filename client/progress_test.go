@@ -265,7 +265,7 @@ var scenes = []struct {
 		expect(err == nil && valuesOf(s.ctx, s.db.Begin(), "a", "b", "c") == "01 01 1", err)
 	}},
 	{"all shards are reminded of a snapshot and of an open transaction", "", func(s *scene) {
-		reminders := s.requests(2, turn.KeepVersions)
+		reminders := s.requests(2, txn.PurposeKeepVersions)
 		valuesOf(s.ctx, s.db.Begin(), "absent")
 		snapshot, err := s.db.Snapshot(s.ctx)
 		for !slices.ContainsFunc(reminders(), func(r txn.ReadRequest) bool {

@@ -147,7 +147,7 @@ func (c reminderCase) wrong(t *testing.T) (wrong string) {
 		must(t, s.update(func(_ context.Context, tx *client.Txn) error {
 			c.read(s, tx)
 			for g := range 3 {
-				reminders = append(reminders, s.requests(g, turn.KeepVersions))
+				reminders = append(reminders, s.requests(g, txn.PurposeKeepVersions))
 			}
 			time.Sleep(firstReminder)
 			for g, seen := range reminders { // before the commit, whose iteration can send one, too

@@ -16,7 +16,7 @@ const (
 
 const (
 	// QueuedRetries is how often a transaction that takes no turns should be tried again without a
-	// pause if its read waits in the queue of a leader instead, see [ReadRequest].
+	// pause if its read waits in the queue of a leader instead, see [ReadOptions].
 	QueuedRetries = 4
 	// MaxQueuedKeys bounds the keys of a read that waits in this queue.
 	MaxQueuedKeys = 16

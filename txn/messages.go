@@ -7,96 +7,6 @@ import (
 	"github.com/anodekv/anode/internal/wire/codec"
 )
 
-// ReadRequest asks a leader for the newest committed value of each key. If a prepared transaction
-// writes a key, the read waits for its outcome.
-type ReadRequest struct {
-	// Nonce identifies the request. The reply echoes it.
-	Nonce uint64
-	Keys  [][]byte
-	// Linearizable makes the leader confirm its leadership after the request has arrived
-	// (read-index). Reads inside a transaction do not need it, because the commit validates them.
-	Linearizable bool
-	// Time, if not zero, requests the values at that time. The shard replies when its clock has
-	// passed the time and no earlier transaction is pending. It refuses the request if it has
-	// collected the versions of that time. Such a read needs no read-index, because the past is the
-	// same in every log.
-	Time Timestamp
-	// TimeOfDay: Time was read from a clock. Otherwise it is the time of a commit. The difference
-	// matters if the shard's clock was ahead of the wall clocks, because its commit timestamps are
-	// then later than the time of day.
-	TimeOfDay bool
-	// ForUpdate: this is the first read of a transaction that may write the keys. If they are
-	// contended, the leader answers such reads one after the other, the highest Age first. Age is
-	// the time since the first attempt of the transaction began.
-	ForUpdate bool
-	Age       wire.Duration
-	// Shared: the keys belong to several callers. The leader skips those that are locked or too
-	// large, and, unless the read is linearizable, those that are contended.
-	Shared bool
-	// Ownership is the ownership version that the client knows of the shard. If the shard's slots
-	// have changed since, the request is refused with [ReasonWrongShard].
-	Ownership wire.Op
-	// Purpose, if not zero, makes a request without keys one about a turn or about old versions.
-	// Turn is the rank of the turn, and Stable and Written are its keys. With ForUpdate, the turn
-	// may begin while a key is locked. docs/design/concurrency.md describes turns. A request with
-	// Keys and a Turn accepts uncommitted values, see docs/design/hot-keys.md.
-	Purpose         uint8
-	Turn            uint64
-	Stable, Written []Range
-	// Asks: the client asks the followers itself, so the leader may answer without a read-index
-	// round. It says in the Terms of its reply whether it has done so.
-	Asks bool
-	// Small means that the client counts the read among its small calls, which must not wait behind
-	// it. So a leader that has no room for a large answer refuses it, with [Refusal.AnswerBytes].
-	Small bool
-	// Announced is what the transaction of a turn is about to write, for the purpose that says so.
-	Announced []Write
-	// Cache is not zero if the client can use the answers of the leader's kernel for this read.
-	// Package txn/fastpath has the values.
-	Cache uint8
-	// Restore is the number of the restore that sends the request, or 0 from any other client.
-	Restore uint64
-	// Versions asks for the versions of the keys, see [Require]. A shared read gets none.
-	Versions bool
-}
-
-// Value is the result for one key. At is the position at which the value was written, or the
-// position of the read if the key was absent.
-type Value struct {
-	Found   bool
-	At      Position
-	Value   []byte
-	Expires Timestamp // 0 is never
-}
-
-// ReadReply answers a [ReadRequest] with one value per key, in the same order.
-type ReadReply struct {
-	Nonce  uint64
-	Values []Value
-	// Applied is the last op that the leader has applied. No op after Changed has written or
-	// deleted one of the keys. Both are 0 for reads of the past. Applied is also 0 if a power loss
-	// could take a value without the other shards' part of its transaction.
-	Applied, Changed wire.Op
-	// Skipped has the bit 1<<i if the value of key i of a shared read is missing.
-	Skipped uint64
-	// Skips is always set. Without it, clients of the last release give up late shared reads.
-	Skips bool
-	// Granted: the client has the turn for which it has asked, or a reservation. For a user who may
-	// not read all keys, Stable has the ranges of the request that it may read.
-	Granted bool
-	Stable  []Range
-	// Terms say which followers can confirm the leader's answers, and whether they still have to
-	// confirm this one. A client that never sets Asks can ignore them.
-	Terms []byte
-	// Uncommitted has the bit 1<<i if value i is only announced. It has no position.
-	Uncommitted uint64
-	// Cache offers the answers of the leader's kernel to a client that has asked for them.
-	Cache []byte
-	// Versions has the [Timestamp] of each value if the request has asked for that. It is 0 for a
-	// key that is absent or only announced. Older servers send none.
-	Versions []int64
-}
-
 // ValidateRequest asks a leader whether everything that a read-only transaction has read is still
 // valid: the versions are unchanged, and no prepared transaction writes them. The leader confirms
 // its leadership first. The client must send the request only after all reads of the transaction
@@ -104,7 +14,7 @@ type ReadReply struct {
 type ValidateRequest struct {
 	Nonce uint64
 	Work  Work // without writes and requirements
-	// Ownership, Asks and Restore are the same as in [ReadRequest].
+	// Ownership, Asks and Restore are the same as in [Envelope].
 	Ownership wire.Op
 	Asks      bool
 	Restore   uint64
@@ -183,7 +93,8 @@ type Submit struct {
 	Parts Parts
 	// Credential comes from the session. The transaction needs its permissions.
 	Credential wire.CredentialID
-	// Ownership and Turn are the same as in [ReadRequest]. The log ignores Turn.
+	// Ownership is the same as in [Envelope]. Turn is the rank of the transaction's turn, or 0. The
+	// log ignores it.
 	Ownership wire.Op
 	Turn      uint64
 	// Unfinished is the number of the last transaction at this shard that LowWater has passed

@@ -31,28 +31,27 @@ type ScanRequest struct {
 	Limit uint32
 	// Reverse returns the keys in descending order, from the end of the range.
 	Reverse bool
-	// Time, if not zero, requests the values at that time, see [ReadRequest].
+	// Time, if not zero, requests the values at that time, see [ReadOptions].
 	Time      Timestamp
-	TimeOfDay bool // see [ReadRequest]
+	TimeOfDay bool // see [ReadOptions]
 	// Copy asks a replica for its own copy, whether it leads or not: everything that it has
 	// applied, without writes whose outcome is pending. It is for shards that no longer have a
 	// leader.
 	Copy bool
 	// CountOnly asks for the number of keys in place of the pairs. Limit has no effect then.
 	CountOnly bool
-	// Linearizable asks the leader to confirm that it still leads, see [ReadRequest]. It has no
+	// Linearizable asks the leader to confirm that it still leads, see [ReadOptions]. It has no
 	// effect with Time or Copy.
 	Linearizable bool
-	// Ownership is the same as in [ReadRequest].
+	// Ownership is the same as in [Envelope].
 	Ownership wire.Op
 	// KeysOnly leaves out the values.
 	KeysOnly bool
-	// Asks, Small and Restore are the same as in [ReadRequest].
+	// Asks, Small and Restore are the same as in [Envelope].
 	Asks    bool
 	Small   bool
 	Restore uint64
 	// Equal, if not empty, leaves out the pairs with other values. It has at most [MaxEqualBytes].
-	// Older servers ignore it.
 	Equal []byte
 }
 

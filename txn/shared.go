@@ -1,6 +1,6 @@
 package txn
 
-// Limits of a read that several callers share, see [ReadRequest].
+// Limits of a read that several callers share, see [ReadOptions].
 const (
 	// MaxSharedKeys bounds its keys: [ReadReply] has a bit for each.
 	MaxSharedKeys = 64

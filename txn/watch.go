@@ -101,7 +101,7 @@ type WatchRequest struct {
 	Skip uint32
 	// Need, if not 0, is a time that the shard is to settle. The leader moves the clock there.
 	Need Timestamp
-	// Ownership is the same as in [ReadRequest].
+	// Ownership is the same as in [Envelope].
 	Ownership wire.Op
 	// Wait asks for a longer wait than [WatchWait].
 	Wait wire.Duration

@@ -44,8 +44,7 @@ func (t *transaction) chooseLast(c *Coordinator) {
 		for i := range writes {
 			writes[i].Old = nil
 		}
-		m := txn.ReadRequest{Purpose: turn.Announce, Turn: t.rank, Announced: writes}
-		c.sender.TellLeader(p.shard.route, wire.KindRead, txn.ReadRequestBody.Append(nil, &m))
+		c.sender.TellLeader(p.shard.route, wire.KindRead, txn.AppendRead(nil, txn.Announcement{Rank: t.rank, Writes: writes}))
 		return
 	}
 	last := c.hot.onlyWriter(len(t.participants), func(i int) *txn.Work { return &t.participants[i].work })
@@ -116,7 +115,7 @@ func (t *transaction) probeLast(now wire.Time, c *Coordinator, margin wire.Durat
 	c.nonce++
 	req := c.pool.getRequest()
 	req.Kind, req.Shard, req.nonce, req.prober, req.version = wire.KindRead, g.route, c.nonce, t, t.last.version
-	req.Body = txn.ReadRequestBody.Append(req.Body, &txn.ReadRequest{Nonce: req.nonce, Purpose: turn.Probe, Ownership: req.version})
+	req.Body = txn.AppendRead(req.Body, txn.Probe{Nonce: req.nonce, Ownership: req.version})
 	req.Held = true
 	t.probe, c.requests[req.nonce] = req, req
 	c.sender.Send(now, &req.Request)

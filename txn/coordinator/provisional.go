@@ -4,7 +4,6 @@ import (
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/coordinator/times"
-	"github.com/anodekv/anode/txn/turn"
 )
 
 // Provisional votes. A leader sends its final vote when the disks of its shard have it, and a
@@ -104,7 +103,7 @@ func (c *Coordinator) hurry(now wire.Time, t *transaction) {
 // waited, its copies have become rare, and would show only late that the shard's log stands still.
 func (c *Coordinator) endLockWait(now wire.Time, p *participant) {
 	req := &p.request.Request
-	c.sender.Tell(req, wire.KindRead, txn.ReadRequestBody.Append(nil, &txn.ReadRequest{Purpose: turn.Awaited, Turn: p.transaction.seq}))
+	c.sender.Tell(req, wire.KindRead, txn.AppendRead(nil, txn.Awaited{Seq: p.transaction.seq}))
 	if req.Cause.Reason == txn.ReasonLocked {
 		c.sender.Postpone(now, req, times.Retry)
 	}

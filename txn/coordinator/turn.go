@@ -69,7 +69,7 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 	}
 	t := c.turns.open[i]
 	t.shards = slices.DeleteFunc(t.shards, func(g wire.ShardID) bool { return r.Find(g) != nil })
-	c.tellTurn(t, turn.End)
+	t.tellEnd(c)
 	t.shards, t.length, t.asking = t.shards[:0], r.Length, &read{token: token, turn: t}
 	t.pipelined = len(r.Reads) > 0
 	t.asking.values = make([]txn.Value, len(r.Reads))
@@ -79,12 +79,13 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 			continue
 		}
 		req := c.addRequest(t.asking, wire.KindRead, p.Shard)
-		body := txn.ReadRequest{Nonce: req.nonce, Ownership: req.version, Purpose: r.Purpose, Turn: r.Rank, Stable: p.Stable, Written: p.Written}
-		body.ForUpdate, body.Keys, body.Restore = true, r.Reads, c.restore
 		for slot := range r.Reads {
 			req.slots = append(req.slots, slot)
 		}
-		req.part, req.Body = p, txn.ReadRequestBody.Append(req.Body, &body)
+		req.part, req.Body = p, txn.AppendRead(req.Body, &txn.TurnRequest{
+			Nonce: req.nonce, Ownership: req.version, Restore: c.restore,
+			Rank: r.Rank, Purpose: r.Purpose, Stable: p.Stable, Written: p.Written, Eager: true, Reads: r.Reads,
+		})
 	}
 	c.sendRead(now, t.asking, ResultValues)
 }
@@ -135,17 +136,24 @@ func (all *turns) used(rank uint64, at wire.ShardID) {
 // EndTurn ends a turn, unless it has ended. If the message is lost, the leader notices the silence.
 func (c *Coordinator) EndTurn(rank uint64) {
 	if i, found := c.turns.search(rank); found {
-		c.tellTurn(c.turns.open[i], turn.End)
+		c.turns.open[i].tellEnd(c)
 		c.turns.open = slices.Delete(c.turns.open, i, i+1)
 	}
 }
 
-func (c *Coordinator) tellTurn(t *openTurn, purpose turn.Purpose) {
-	body := txn.ReadRequestBody.Append(nil, &txn.ReadRequest{Purpose: purpose, Turn: t.rank})
-	for _, g := range t.shards {
-		asks := func(req *request) bool { return req.Shard.ID == g } // its copies are signs of life
-		if purpose == turn.End || !slices.ContainsFunc(t.asking.requests, asks) {
-			c.sender.TellLeader(c.shard(g).route, wire.KindRead, body)
+func (t *openTurn) tellEnd(c *Coordinator) {
+	body := txn.AppendRead(nil, txn.TurnEnd{Rank: t.rank})
+	for _, id := range t.shards {
+		c.sender.TellLeader(c.shard(id).route, wire.KindRead, body)
+	}
+}
+
+// tellAlive leaves out the shards that have not answered. They get copies of the request instead.
+func (t *openTurn) tellAlive(c *Coordinator) {
+	body := txn.AppendRead(nil, txn.TurnAlive{Rank: t.rank})
+	for _, id := range t.shards {
+		if !slices.ContainsFunc(t.asking.requests, func(req *request) bool { return req.Shard.ID == id }) {
+			c.sender.TellLeader(c.shard(id).route, wire.KindRead, body)
 		}
 	}
 }
@@ -168,7 +176,7 @@ func (c *Coordinator) tickTurns(now wire.Time) {
 			c.cancelRead(t.asking)
 			c.EndTurn(t.rank)
 		default:
-			c.tellTurn(t, turn.Alive)
+			t.tellAlive(c)
 		}
 	}
 }
@@ -186,7 +194,7 @@ func (c *Coordinator) KeepVersions(time txn.Timestamp, age wire.Duration) {
 
 // KeepVersionsAt is [Coordinator.KeepVersions] for the replicas of some shards.
 func (c *Coordinator) KeepVersionsAt(wanted func(wire.ShardID) bool, time txn.Timestamp, age wire.Duration) {
-	body := txn.ReadRequestBody.Append(nil, &txn.ReadRequest{Purpose: turn.KeepVersions, Time: time, Age: age})
+	body := txn.AppendRead(nil, txn.KeepVersions{Since: time, Age: age})
 	for g := range wire.ShardID(c.layout.Shards()) {
 		if wanted(g) && !c.removed(g) {
 			c.sender.TellAll(c.shard(g).route, wire.KindRead, body)

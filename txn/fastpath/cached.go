@@ -8,7 +8,7 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// The values of [txn.ReadRequest].Cache.
+// The values of [txn.Envelope].Cache.
 const (
 	// Wanted means that the client wants an [Offer].
 	Wanted = 1 + iota

@@ -18,15 +18,15 @@ func (l *Leader) RequestFrom(now wire.Time, from wire.Caller, kind wire.Kind, bo
 	l.meter.Bytes(now, from, len(body))
 	switch {
 	case kind == wire.KindRead:
-		l.read(now, from, body)
+		l.read(from, body)
 	case kind == wire.KindScan:
-		l.scan(now, from, body)
+		l.scan(from, body)
 	case kind == wire.KindWatch:
-		l.watch(now, from, body)
+		l.watch(from, body)
 	case kind == wire.KindValidate:
-		l.validate(now, from, body)
+		l.validate(from, body)
 	case kind == wire.KindUsers:
-		l.readUsers(now, from, body)
+		l.readUsers(from, body)
 	case kind.FromClient() && participant.IsCommand(kind):
 		l.command(now, sender{Caller: from}, kind, body)
 	default:

@@ -72,7 +72,7 @@ func (l *Leader) admitAnswer(r *read, w *waiter, bytes int) bool {
 
 // postpone lets a read wait until its answer fits, here or in its client.
 func (l *Leader) postpone(r *read, w *waiter, bytes int) {
-	if r.small && bytes > largeAnswer {
+	if r.Small && bytes > largeAnswer {
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonOverloaded, AnswerBytes: uint32(bytes)})
 		return
 	}

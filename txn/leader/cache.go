@@ -117,14 +117,14 @@ func (c *readCache) offer(r *read, reply *txn.ReadReply) []byte {
 	if c.table == nil || !l.fast.open || !c.table.Serves(r.from) || !c.begin() {
 		return nil
 	}
-	id, key, v := r.from.Ticket.Credential, r.keys[0], &reply.Values[0]
+	id, key, v := r.from.Ticket.Credential, r.Keys[0], &reply.Values[0]
 	keys := c.table.Offer(id)
 	if keys == nil {
 		return nil
 	}
 	offer := fastpath.Offer{Had: c.table.Has(id, key), Leased: l.now < l.fast.lease, Keys: keys.Bytes()}
 	offer.Sole, c.offeredTo = r.from.Addr == c.offeredTo, r.from.Addr
-	if offer.Had && r.cache == fastpath.Tried && readcache.Sampled(r.nonce) {
+	if offer.Had && r.Cache == fastpath.Tried && readcache.Sampled(r.nonce) {
 		c.countHits(r, len(key)+len(v.Value))
 	}
 	if !offer.Had && c.mayAdd(r, v) {
@@ -139,11 +139,11 @@ func (c *readCache) offer(r *read, reply *txn.ReadReply) []byte {
 // read is not answered while its key is locked.
 func (c *readCache) mayAdd(r *read, v *txn.Value) bool {
 	switch l := c.l; {
-	case r.mayWrite, len(v.Value) > fastpath.MaxValue:
+	case !r.Linearizable, len(v.Value) > fastpath.MaxValue: // a read in a transaction precedes a write
 		return false
 	case !v.Found: // its answer ages without a write, and a validation would then fail for ever
 		return false
-	case l.order.Promised(r.keys, nil) != 0: // by a command that came after the read
+	case l.order.Promised(r.Keys, nil) != 0: // by a command that came after the read
 		return false
 	case participant.GateOf(l.state).Closed(): // other clients can have the credential of the restore
 		return false
@@ -160,7 +160,7 @@ func (c *readCache) countHits(r *read, bytes int) {
 	l := c.l
 	l.meter.Calls(l.now, r.from, others)
 	l.meter.Bytes(l.now, r.from, others*bytes)
-	l.meter.Keys(l.now, others, func(int) []byte { return r.keys[0] })
+	l.meter.Keys(l.now, others, func(int) []byte { return r.Keys[0] })
 	l.traffic.Of(r.kind).addCalls(0, others)
 	if r.fast {
 		l.traffic.FastReads += others

@@ -206,9 +206,9 @@ var cacheScenarios = []struct {
 	}},
 	{"a user who is revoked while its read is answered gets none", "entry-for-revoked-user", func(o *cachingShard) {
 		o.node.learn(revoked(billing)) // by another replica, after the read has passed its check
-		r := o.newRead(o.now, wire.KindRead, callerOf(billing), 1)
-		r.keys, r.cache = [][]byte{[]byte(cachedKey)}, fastpath.Wanted
-		o.Cache.offer(r, &txn.ReadReply{Values: []txn.Value{o.s.Value(r.keys[0])}})
+		r := o.newRead(readID{wire.KindRead, callerOf(billing), 1}, keysQuery{})
+		r.Keys, r.Linearizable, r.Cache = [][]byte{[]byte(cachedKey)}, true, fastpath.Wanted
+		o.Cache.offer(r, &txn.ReadReply{Values: []txn.Value{o.s.Value(r.Keys[0])}})
 		o.expect("an entry", o.has(), false)
 	}},
 	{"a step of the clocks ends it", "entries-survive-shift", func(o *cachingShard) {

@@ -55,8 +55,8 @@ func (q *confirmQueue) add(r *read) {
 		q.batches = append(q.batches, b)
 	}
 	own, first, size := *r, len(b.keys), r.size()
-	b.keys, b.text = copyKeys(b.keys, b.text, r.keys)
-	own.keys = b.keys[first:]
+	b.keys, b.text = copyKeys(b.keys, b.text, r.Keys)
+	own.Keys = b.keys[first:]
 	b.reads = append(b.reads, own)
 	b.bytes += size
 	q.bytes += size

@@ -170,7 +170,7 @@ func TestTheConfirmQueueKeepsFewBuffers(t *testing.T) {
 		t.Errorf("the memory of %d cohorts is kept", n)
 	}
 	for _, g := range o.confirm.pool {
-		if len(g.reads)+len(g.keys)+len(g.text) != 0 || g.reads[:1][0].keys != nil || g.keys[:1][0] != nil {
+		if len(g.reads)+len(g.keys)+len(g.text) != 0 || g.reads[:1][0].Keys != nil || g.keys[:1][0] != nil {
 			t.Fatalf("%+v", g)
 		}
 	}

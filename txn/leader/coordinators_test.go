@@ -53,7 +53,8 @@ func misjudgedSilence(t *testing.T) string {
 		}, 1000 * ms, 1250 * ms},
 		{"it is heard, and validations fail for its locks", func(o *one) {
 			o.status(wire.KindResolve, resolveHere(2))
-			o.answerValidation(&read{readID: readID{from: wire.Caller{Addr: peer}, kind: wire.KindValidate}, work: &txn.Work{Reads: []txn.Read{{Key: []byte("k")}}}})
+			q := &validation{txn.ValidateRequest{Work: txn.Work{Reads: []txn.Read{{Key: []byte("k")}}}}}
+			q.answer(o.Leader, o.newRead(readID{from: wire.Caller{Addr: peer}, kind: wire.KindValidate}, q), nil)
 			o.takeReady()
 		}, 1000 * ms, 1250 * ms},
 	} {

@@ -24,8 +24,8 @@
 // # New requests
 //
 // Package participant describes how to add a command. A request that is answered from the applied
-// state, without an entry in the log, needs a case in [Leader.RequestFrom], one in answerOrWait,
-// and one in read.denial. scan.go is an example.
+// state, without an entry in the log, needs a case in [Leader.RequestFrom], and a type that
+// implements query. validation.go is an example.
 //
 // # Disks
 //

@@ -48,14 +48,12 @@ func (l *Leader) Followed(terms Terms, at wire.Time) {
 
 // admit decides whether the leader leaves the confirmation of a new read to its client.
 func (s *fastPath) admit(r *read, u *users, count *Traffic) bool {
-	if !s.open || r.time != 0 || r.watch != nil {
+	if !s.open || r.Time != 0 || r.kind == wire.KindWatch {
 		return false
 	}
-	if r.fast = r.asks && !u.doubtsPermissions(r.since, r); r.fast {
+	if r.fast = r.Asks && !u.doubtsPermissions(r.since, r); r.fast {
 		count.FastReads++
-		if s.reads++; r.scan != nil {
-			r.scan.Linearizable = true
-		}
+		s.reads++
 	}
 	s.sample = s.reads >= crowdReads || s.rounds.Outdated(r.since)
 	return r.fast
@@ -65,7 +63,7 @@ func (s *fastPath) admit(r *read, u *users, count *Traffic) bool {
 // the kernel's answers always needs them, because its keys are for these members.
 func (s *fastPath) terms(r *read) []byte {
 	t := fastpath.Terms{Unconfirmed: r.fast, Saves: s.rounds.Time(), Members: s.members}
-	if !r.fast && (!s.open || t.Saves == 0 && r.cache == 0) { // with a lease there is nothing to save
+	if !r.fast && (!s.open || t.Saves == 0 && r.Cache == 0) { // with a lease there is nothing to save
 		return nil
 	}
 	s.encoded = t.Append(s.encoded[:0])

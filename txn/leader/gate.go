@@ -1,8 +1,6 @@
 package leader
 
 import (
-	"bytes"
-
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/gate"
@@ -37,23 +35,14 @@ func (k *gatekeeper) check(from sender, command participant.Command) *txn.Refusa
 // refuse refuses a read that the gate keeps out, and reports whether it did.
 func (k *gatekeeper) refuse(r *read) bool {
 	switch l := k.l; {
-	case r.restore == participant.GateOf(l.state).Pass() || !r.needsGate():
+	case r.Restore == participant.GateOf(l.state).Pass() || !r.query.showsKeys(r):
 		return false
-	case r.restore != 0:
+	case r.Restore != 0:
 		l.refuseRead(r, &restoreReplaced)
 	default:
 		l.refuseRead(r, &closedByRestore)
 	}
 	return true
-}
-
-// needsGate reports whether the answer to a read says anything about keys.
-func (r *read) needsGate() bool {
-	if s := r.scan; s != nil {
-		asksForTime := len(s.End) > 0 && bytes.Equal(s.Start, s.End)
-		return !asksForTime
-	}
-	return len(r.keys) > 0 || r.work != nil || r.watch != nil
 }
 
 // follow reports a change of the gate, by an entry or by a snapshot.

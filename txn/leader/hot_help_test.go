@@ -119,7 +119,7 @@ func sets(key string, value any) txn.Write {
 }
 
 func (o *hotShard) announce(user wire.CredentialID, rank uint64, all ...txn.Write) {
-	o.ask(user, wire.KindRead, &txn.ReadRequest{Purpose: turn.Announce, Turn: rank, Announced: all})
+	o.ask(user, wire.KindRead, &txn.ReadRequest{Purpose: txn.PurposeAnnounce, Turn: rank, Announced: all})
 }
 
 // lastIn returns the command of a turn in the line.

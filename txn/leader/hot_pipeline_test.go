@@ -4,7 +4,6 @@ import (
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/leader/times"
-	"github.com/anodekv/anode/txn/turn"
 )
 
 var pipelineScenarios = []hotScenario{
@@ -55,7 +54,7 @@ var pipelineScenarios = []hotScenario{
 		o.queue(root, 4, hotKey)
 		second := o.lastIn(2)
 		o.ask(root, wire.KindPrepare, second)
-		o.ask(root, wire.KindRead, &txn.ReadRequest{Purpose: turn.End, Turn: 1})
+		o.ask(root, wire.KindRead, &txn.ReadRequest{Purpose: txn.PurposeEnd, Turn: 1})
 		o.announce(root, 3, sets(hotKey, 3))
 		o.goOn()
 		o.expect("the turns", o.values(), "3:2? 4:")
@@ -64,7 +63,7 @@ var pipelineScenarios = []hotScenario{
 	{"so does a timeout, although the client is alive", "announcement-lasts", func(o *hotShard) {
 		o.line(1)
 		o.after(times.DefaultRecoverAfter / 4)
-		o.ask(root, wire.KindRead, &txn.ReadRequest{Purpose: turn.Alive, Turn: 1})
+		o.ask(root, wire.KindRead, &txn.ReadRequest{Purpose: txn.PurposeAlive, Turn: 1})
 		o.after(times.DefaultRecoverAfter / 4)
 		o.queue(root, 2, hotKey)
 		o.expect("the next turn", o.values(), "2:")
@@ -106,7 +105,7 @@ var pipelineScenarios = []hotScenario{
 		o.line(2)
 		m := o.lastIn(2)
 		o.ask(root, wire.KindPrepare, m)
-		o.as(root, wire.KindRead, &txn.ReadRequest{Purpose: turn.Awaited, Turn: m.ID.Seq})
+		o.as(root, wire.KindRead, &txn.ReadRequest{Purpose: txn.PurposeAwaited, Turn: m.ID.Seq})
 		o.expect("its status", o.statusOf(m.ID), txn.StatusRefused)
 	}},
 }

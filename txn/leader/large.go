@@ -105,7 +105,7 @@ func (l *Leader) refuseUnreadValidation(from wire.Caller, body []byte) bool {
 	}) {
 		return false
 	}
-	l.refuseRead(l.newRead(l.now, wire.KindValidate, from, nonce), why)
+	l.refuseRead(l.newRead(readID{wire.KindValidate, from, nonce}, nil), why)
 	return true
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/leader/times"
 	"github.com/anodekv/anode/txn/participant"
-	"github.com/anodekv/anode/txn/turn"
 	"github.com/anodekv/anode/txn/twopc"
 )
 
@@ -181,7 +180,7 @@ var memoryStories = []story{
 		o := nearlyFull(t, join(large("a"), large("b"), large("c")), 0)
 		o.churn(1, func() {})
 		at := o.s.Clock()
-		remind := func() { o.send(wire.KindRead, enc(&txn.ReadRequest{Purpose: turn.KeepVersions, Time: at})) }
+		remind := func() { o.send(wire.KindRead, enc(&txn.ReadRequest{Purpose: txn.PurposeKeepVersions, Time: at})) }
 		remind()
 		o.churn(3, remind)
 		see(o.keeps(at), "the versions stay")

@@ -22,14 +22,14 @@ import (
 func (l *Leader) canReadAt(r *read, w *waiter) bool {
 	clock, horizon := l.state.Clock(), l.state.Store().Horizon()
 	switch {
-	case r.ofDay && r.time < l.firstTimeOfDay():
+	case r.TimeOfDay && r.Time < l.firstTimeOfDay():
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonClock, Detail: "the shard's clock was ahead, so the shard cannot tell what it held at that time of day"})
-	case r.time < horizon:
+	case r.Time < horizon:
 		l.refuseRead(r, &txn.Refusal{Reason: txn.ReasonTooOld, Detail: fmt.Sprintf("the shard no longer has versions that are older than %.1f s", float64(clock-horizon)/1e9)})
-	case r.time > min(clock, l.shard.NotDurable.DurableThrough()):
-		l.waitRead(r, w, concurrency.Event{Cause: concurrency.Clock, Value: uint64(r.time)})
+	case r.Time > min(clock, l.shard.NotDurable.DurableThrough()):
+		l.waitRead(r, w, concurrency.Event{Cause: concurrency.Clock, Value: uint64(r.Time)})
 	default:
-		l.readers.need(l.now, r.time)
+		l.readers.need(l.now, r.Time)
 		return true
 	}
 	return false

@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"bytes"
 	"fmt"
 
 	"github.com/anodekv/anode/internal/auth/perm"
@@ -9,7 +8,6 @@ import (
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/leader/watches"
 	"github.com/anodekv/anode/txn/participant"
-	"github.com/anodekv/anode/txn/topology"
 )
 
 // Permissions. The log checks transactions, see package participant. The leader checks who sends a
@@ -35,47 +33,13 @@ func (u *users) user(id wire.CredentialID) *perm.Record {
 }
 
 // denial returns why a user may not make a read, or "", and the key that it may not read. It is the
-// only function that says so. A kind without a case is denied.
+// only check of permissions for reads. A read without a query is denied.
 func (r *read) denial(user *perm.Record) (key []byte, why string) {
-	switch r.kind {
-	case wire.KindRead:
-		for _, key := range r.keys {
-			if !user.MayRead(key) && !(r.shared && user.Valid()) { // see skips
-				return key, user.Denial("read %.64q", key)
-			}
-		}
-	case wire.KindValidate:
-		for i := range r.work.Reads {
-			if key := r.work.Reads[i].Key; !user.MayRead(key) {
-				return key, user.Denial("read %.64q", key)
-			}
-		}
-		for _, x := range r.work.Ranges {
-			if !user.MayReadRange(x.Start, x.End) {
-				return x.Start, user.RangeDenial(x.Start, x.End)
-			}
-		}
-	case wire.KindScan:
-		s := r.scan
-		if s.Copy && !user.IsAdmin() {
-			return nil, user.Denial("read the copy of a replica")
-		}
-		nothing := len(s.End) > 0 && bytes.Equal(s.Start, s.End) // it asks for the time
-		if !nothing && !user.MayReadRange(s.Start, s.End) {
-			return s.Start, user.RangeDenial(s.Start, s.End)
-		}
-	case wire.KindWatch:
-		s := &r.watch.Select
-		nothing := len(s.Prefix) > 0 && s.Prefix[0] == topology.ReservedByte && !s.Reserved // it waits for a stamp
-		if !nothing && !user.MayRead(s.Prefix) {
-			return s.Prefix, user.Denial("watch all keys that begin with %.64q", s.Prefix)
-		}
-	case wire.KindUsers:
-		if !user.IsAdmin() {
-			return nil, user.Denial("read the records of users")
-		}
-	default:
+	if r.query == nil {
 		return nil, user.Denial("send a request of the kind %v", r.kind)
+	}
+	if key, why := r.query.denial(r, user); why != "" {
+		return key, why
 	}
 	if !user.Valid() {
 		return nil, user.Denial("read")

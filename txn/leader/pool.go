@@ -38,7 +38,7 @@ type pool struct {
 	entry    entryRequests
 
 	txnReply    txn.TxnReply
-	readRequest txn.ReadRequest
+	readDecoder txn.ReadDecoder
 	read        read
 	readReply   txn.ReadReply
 	pairs       []txn.Pair // empty, for the next page
@@ -105,13 +105,6 @@ func (l *Leader) release(r *request) {
 		l.decoder.Release(r.command)
 	}
 	l.pool.putRequest(r, !r.proposed || !l.inFlight.replaced)
-}
-
-func (p *pool) getReadRequest() *txn.ReadRequest {
-	keys := p.readRequest.Keys
-	clear(keys)
-	p.readRequest = txn.ReadRequest{Keys: keys[:0]}
-	return &p.readRequest
 }
 
 func (p *pool) getReadReply() *txn.ReadReply { return &p.readReply }

@@ -46,10 +46,10 @@ func (r *readers) advance(now wire.Time) {
 }
 
 // keepVersions takes the word of a client that it still reads.
-func (l *Leader) keepVersions(m *txn.ReadRequest) {
-	if m.Time != 0 {
-		l.readers.need(l.now, m.Time)
-		l.mover.Read(l.moverInstant(), m.Time)
+func (l *Leader) keepVersions(m txn.KeepVersions) {
+	if m.Since != 0 {
+		l.readers.need(l.now, m.Since)
+		l.mover.Read(l.moverInstant(), m.Since)
 	}
 	if m.Age > 0 {
 		l.keepLast(m.Age)

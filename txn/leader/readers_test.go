@@ -6,7 +6,6 @@ import (
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/leader/times"
-	"github.com/anodekv/anode/txn/turn"
 )
 
 // churning returns a shard without room for versions that nobody reads.
@@ -46,7 +45,7 @@ var readerStories = []story{
 	{"a scan", "scan-keeps-nothing", keptBy(func(o *one) { o.send(wire.KindScan, enc(&txn.ScanRequest{})) })},
 	{"a moment", "moment-keeps-nothing", keptBy(func(o *one) { o.submitIn(0, 1000) })},
 	{"a new leader", "new-leader-collects", keptBy(func(o *one) { o.Lead(o.now, 6) })},
-	{"an open transaction", "", keptBy(func(o *one) { o.send(wire.KindRead, enc(&txn.ReadRequest{Purpose: turn.KeepVersions, Age: 1})) })},
+	{"an open transaction", "", keptBy(func(o *one) { o.send(wire.KindRead, enc(&txn.ReadRequest{Purpose: txn.PurposeKeepVersions, Age: 1})) })},
 	{"a snapshot outlives the retention while it is read", "read-keeps-nothing", func(t *testing.T) {
 		o := churning(t)
 		at := o.s.Clock()
@@ -58,7 +57,7 @@ var readerStories = []story{
 	{"a reader keeps versions while memory allows", "reader-fills-node", func(t *testing.T) {
 		o := churning(t)
 		at := o.s.Clock()
-		remind := func() { o.send(wire.KindRead, enc(&txn.ReadRequest{Purpose: turn.KeepVersions, Time: at})) }
+		remind := func() { o.send(wire.KindRead, enc(&txn.ReadRequest{Purpose: txn.PurposeKeepVersions, Time: at})) }
 		remind()
 		o.SetMemory(2<<20, "n")
 		o.churn(40, remind)

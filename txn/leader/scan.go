@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"math"
 
+	"github.com/anodekv/anode/internal/auth/perm"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/leader/concurrency"
@@ -20,36 +21,68 @@ const (
 	pairBytes = 27
 )
 
-func (l *Leader) scan(now wire.Time, from wire.Caller, body []byte) {
-	var m txn.ScanRequest
-	err := txn.ScanRequestBody.Decode(body, &m)
-	r := l.newRead(now, wire.KindScan, from, m.Nonce)
-	r.scan, r.time, r.ofDay, r.ownership, r.asks = &m, m.Time, m.TimeOfDay, m.Ownership, m.Asks
-	r.small, r.restore = m.Small, m.Restore
+// scanQuery asks for a page of a range.
+type scanQuery struct{ txn.ScanRequest }
+
+func (l *Leader) scan(from wire.Caller, body []byte) {
+	q := new(scanQuery)
+	err := txn.ScanRequestBody.Decode(body, &q.ScanRequest)
+	r := l.newRead(readID{wire.KindScan, from, q.Nonce}, q)
 	if err != nil {
 		l.refuseRead(r, participant.Malformed("%v", err))
 		return
 	}
+	r.Time, r.TimeOfDay = q.Time, q.TimeOfDay
+	r.Envelope = txn.Envelope{Ownership: q.Ownership, Restore: q.Restore, Asks: q.Asks, Small: q.Small}
 	var bad *txn.Refusal
-	if err := txn.CheckBounds(m.Start, m.End); err != nil {
+	if err := txn.CheckBounds(q.Start, q.End); err != nil {
 		bad = participant.RefusalOf(err)
 	}
-	if len(m.Equal) > txn.MaxEqualBytes {
+	if len(q.Equal) > txn.MaxEqualBytes {
 		bad = participant.Malformed("a scan can look for a value of at most %d bytes", txn.MaxEqualBytes)
 	}
-	m.Linearizable = m.Linearizable && m.Time == 0 && !m.Copy
-	if m.Copy && bad == nil {
-		r.time = 0 // a copy waits for no clock
+	q.Linearizable = q.Linearizable && q.Time == 0 && !q.Copy
+	if q.Copy && bad == nil {
+		r.Time = 0 // a copy waits for no clock
 		l.answerOrWait(r, nil)
 		return
 	}
-	l.admitRead(r, bad, m.Linearizable)
+	l.admitRead(r, bad, q.Linearizable)
 }
 
-// answerScan answers with a page. If a prepared transaction writes the very first key, so that the
-// page would be empty, the scan waits for the outcome.
-func (l *Leader) answerScan(r *read, w *waiter) {
-	page, blocked := l.page(r.scan)
+func (q *scanQuery) denial(r *read, user *perm.Record) (key []byte, why string) {
+	if q.Copy && !user.IsAdmin() {
+		return nil, user.Denial("read the copy of a replica")
+	}
+	if q.showsKeys(r) && !user.MayReadRange(q.Start, q.End) {
+		return q.Start, user.RangeDenial(q.Start, q.End)
+	}
+	return nil, ""
+}
+
+// showsKeys is false for an empty range, with which clients ask for the shard's time.
+func (q *scanQuery) showsKeys(*read) bool { return len(q.End) == 0 || !bytes.Equal(q.Start, q.End) }
+
+func (q *scanQuery) checkSlots(l *Leader, r *read) *txn.Refusal {
+	if q.Copy {
+		return nil
+	}
+	return l.mover.CheckRead(r.Ownership, r.Time, nil, nil)
+}
+
+func (q *scanQuery) awaits(order *concurrency.Manager, _ *read) uint64 {
+	return order.Promised(nil, &txn.Work{Ranges: []txn.Range{{Start: q.Start, End: q.End}}})
+}
+
+func (q *scanQuery) size(*read) txn.Size {
+	return txn.Size{Entries: 1, KeyBytes: len(q.Start) + len(q.End) + len(q.Equal)}
+}
+
+// answer answers with a page. If a prepared transaction writes the very first key, so that the page
+// would be empty, the scan waits for the outcome.
+func (q *scanQuery) answer(l *Leader, r *read, w *waiter) {
+	q.Linearizable = q.Linearizable || r.fast // the client's question to the followers confirms it
+	page, blocked := l.page(&q.ScanRequest)
 	defer l.pool.putPairs(page.Pairs)
 	if blocked != nil {
 		l.waitRead(r, w, concurrency.Event{Cause: concurrency.Key, Key: blocked})

@@ -16,7 +16,7 @@ func (l *Leader) skips(r *read, key []byte) bool {
 	if id := r.from.Ticket.Credential; id != 0 && !l.users.user(id).MayRead(key) {
 		return true
 	}
-	return r.mayWrite && l.order.Contended(key)
+	return !r.Linearizable && l.order.Contended(key)
 }
 
 // answerShared answers a shared read at once, without the keys that would make it wait or its
@@ -25,7 +25,7 @@ func (l *Leader) answerShared(r *read, w *waiter) {
 	reply, size := l.pool.getReadReply(), 0
 	defer l.pool.putReadReply()
 	reply.Nonce, reply.Applied = r.nonce, l.state.Applied()
-	for i, key := range r.keys {
+	for i, key := range r.Keys {
 		v := l.state.Value(key)
 		if l.skips(r, key) || size+len(v.Value) > txn.MaxSharedBytes {
 			v = txn.Value{}

@@ -63,17 +63,13 @@ func (l *Leader) resume() {
 // refuseMisdirected refuses a read that the shard cannot answer with its slots, and reports whether
 // it did.
 func (l *Leader) refuseMisdirected(r *read) bool {
-	time := r.time
-	if time != 0 {
-		l.mover.Read(l.moverInstant(), time)
+	if r.Time != 0 {
+		l.mover.Read(l.moverInstant(), r.Time)
 	}
-	if l.mover.Unmoved(r.ownership) || r.users != nil || r.scan != nil && r.scan.Copy {
+	if l.mover.Unmoved(r.Ownership) {
 		return false
 	}
-	if r.watch != nil {
-		time = r.watch.FirstTime()
-	}
-	bad := l.mover.CheckRead(r.ownership, time, r.keys, r.work)
+	bad := r.query.checkSlots(l, r)
 	if bad != nil {
 		l.refuseRead(r, bad)
 	}

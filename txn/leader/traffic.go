@@ -123,10 +123,10 @@ func (r *request) calls(result *participant.Result) int {
 // calls returns how many reads of callers an answer serves. A shared read does not tell whose its
 // keys are, so each counts. Those that were skipped come again.
 func (r *read) calls(reply *txn.ReadReply) int {
-	if !r.shared {
+	if !r.Shared {
 		return 1
 	}
-	return len(r.keys) - bits.OnesCount64(reply.Skipped)
+	return len(r.Keys) - bits.OnesCount64(reply.Skipped)
 }
 
 // countConflict counts a transaction that was voted down because of a key.

@@ -21,48 +21,58 @@ func (cfg *Config) turnSilence(ofTransactions wire.Duration) wire.Duration {
 	return ofTransactions + max(0, times.LeastTurnSilence-cfg.RecoverAfter)
 }
 
-// readWithPurpose takes a read that is about a turn, a wait or old versions.
-func (l *Leader) readWithPurpose(r *read, m *txn.ReadRequest) {
-	p := l.order.Turn(m.Turn, r.from.Ticket.Credential)
-	switch {
-	case m.Purpose <= turn.ForTimestamp:
-		l.askForTurn(r, m, p)
-	case m.Purpose == turn.Probe:
-		r.probe = true
-		l.admitRead(r, l.decoder.CheckKeysAt(nil, r.ownership), true)
-	case l.users.forbids(r):
-	case m.Purpose == turn.KeepVersions:
+// takeNotice takes a message that gets no answer.
+func (l *Leader) takeNotice(from wire.Caller, notice txn.ReadMessage) {
+	user := from.Ticket.Credential
+	switch m := notice.(type) {
+	case txn.KeepVersions:
 		l.keepVersions(m)
-	case m.Purpose == turn.Awaited:
-		l.order.AwaitedElsewhere(r.from, m.Turn)
-	case m.Purpose == turn.Alive && p != nil:
-		l.order.Heard(l.now, p)
-	case m.Purpose == turn.Announce && l.users.mayWrite(r.from, m.Announced):
-		l.order.Announce(l.now, p, m.Announced)
-	case m.Purpose == turn.End && p != nil:
-		l.order.End(p)
+	case txn.Awaited:
+		l.order.AwaitedElsewhere(from, m.Seq)
+	case txn.TurnAlive:
+		if p := l.order.Turn(m.Rank, user); p != nil {
+			l.order.Heard(l.now, p)
+		}
+	case txn.Announcement:
+		if l.users.mayWrite(from, m.Writes) {
+			l.order.Announce(l.now, l.order.Turn(m.Rank, user), m.Writes)
+		}
+	case txn.TurnEnd:
+		if p := l.order.Turn(m.Rank, user); p != nil {
+			l.order.End(p)
+		}
 	}
-	l.wake()
 }
 
-// askForTurn admits a request for a turn. old is the one with the same rank, or nil.
-func (l *Leader) askForTurn(r *read, m *txn.ReadRequest, old *concurrency.Turn) {
-	r.keys = m.Keys
-	switch {
+// turnQuery asks for the turn in the read's place. A pipelined turn then reads the read's keys.
+type turnQuery struct{ keysQuery }
+
+func (r *read) asksForTurn() bool { return r.query == turnQuery{} }
+
+func (turnQuery) size(r *read) (size txn.Size) {
+	size.Add(&txn.Work{Ranges: r.place.Stable})
+	size.Add(&txn.Work{Ranges: r.place.Written})
+	return size
+}
+
+// askForTurn admits a request for a turn.
+func (l *Leader) askForTurn(r *read, m *txn.TurnRequest) {
+	r.query, r.Keys, r.Envelope = turnQuery{}, m.Reads, txn.Envelope{Ownership: m.Ownership, Restore: m.Restore}
+	switch old := l.order.Turn(m.Rank, r.from.Ticket.Credential); {
 	case old != nil && old.Nonce == r.nonce: // a copy
-		r.keys = old.Request.(*read).keys
-		if r.place = old; old.Queued() {
+		r.Keys, r.place = old.Request.(*read).Keys, old
+		if old.Queued() {
 			r.copyTo(&old.Waiter) // the client may have logged in again
 		}
 		l.order.Heard(l.now, old)
-	case m.Turn == 0 || max(len(m.Stable), len(m.Written)) > turn.MaxSpans:
+	case m.Rank == 0 || max(len(m.Stable), len(m.Written)) > turn.MaxSpans:
 		l.refuseRead(r, participant.Malformed("a turn needs a rank, and has at most %d ranges in each list", turn.MaxSpans))
 		return
 	default:
-		r.place = &concurrency.Turn{Rank: m.Turn, Purpose: m.Purpose, Eager: m.ForUpdate, Pipelined: len(r.keys) > 0}
+		r.place = &concurrency.Turn{Rank: m.Rank, Purpose: m.Purpose, Eager: m.Eager, Pipelined: len(m.Reads) > 0}
 		r.place.Name, r.place.Keys = r.name(), turn.Keys{Stable: turn.Clone(m.Stable), Written: turn.Clone(m.Written)}
 	}
-	l.admitRead(r, l.decoder.CheckKeysAt(r.keys, r.ownership), false)
+	l.admitRead(r, l.decoder.CheckKeysAt(r.Keys, r.Ownership), false)
 }
 
 // enqueue lets a request for a turn wait for it. If it returns false, the request must be answered.
@@ -92,8 +102,10 @@ func (l *Leader) enqueue(r *read) bool {
 
 // reserve is enqueue for a read for update.
 func (l *Leader) reserve(r *read) bool {
-	p, isNew := l.order.Reservation(r.name(), uint64(max(0, txn.Timestamp(r.began)+l.wallAhead)), r.keys)
-	switch r.reservation = p; {
+	began := r.since.Add(-min(max(r.Age, 0), times.MaxAge))
+	p, isNew := l.order.Reservation(r.name(), uint64(max(0, txn.Timestamp(began)+l.wallAhead)), r.Keys)
+	r.place = p
+	switch {
 	case p == nil:
 		return false
 	case p.Queued():
@@ -123,15 +135,15 @@ func (l *Leader) readable(from wire.Caller) (keys turn.Spans, limited bool) {
 	return turn.Join(keys), !user.Admin
 }
 
-// answerTurn answers a request for a turn, or lets it wait for earlier writers.
-func (l *Leader) answerTurn(r *read, w *waiter) {
+// answer answers a request for a turn, or lets it wait for earlier writers.
+func (q turnQuery) answer(l *Leader, r *read, w *waiter) {
 	if e, waits := l.order.Begin(l.now, r.place); waits {
 		l.waitRead(r, w, e)
 		return
 	}
-	if len(r.keys) > 0 {
+	if len(r.Keys) > 0 {
 		r.pipelined = r.place
-		l.answerKeys(r, w)
+		q.keysQuery.answer(l, r, w)
 		return
 	}
 	m := txn.ReadReply{Nonce: r.nonce, Applied: l.state.Applied(), Skips: true, Granted: r.place.Granted()}

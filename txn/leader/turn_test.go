@@ -98,7 +98,7 @@ var turnStories = []story{
 		o.grants(10)
 		o.submitIn(10, 1, writes("a"))
 		o.grants(20)
-		o.take(20, turn.End, "", "")
+		o.take(20, txn.PurposeEnd, "", "")
 		o.grants(30)
 	}},
 	{"turns that only read, or only write blindly, go together", "", func(t *testing.T) {
@@ -124,7 +124,7 @@ var turnStories = []story{
 		o.submitIn(0, 1, writes("a1"))
 		o.says(1, 0, false)
 		o.grants(1)
-		o.take(1, turn.End, "", "")
+		o.take(1, txn.PurposeEnd, "", "")
 		o.flush()
 		o.says(1, txn.StatusCommitted, false)
 		o.submitIn(0, 2, writes("a2"))
@@ -186,7 +186,7 @@ var turnStories = []story{
 		o.take(1, turn.ForAttempt, "a", "")
 		o.pass(2 * times.SweepInterval)
 		o.now = o.now.Add(25 * wire.Millisecond)
-		o.take(1, turn.End, "", "")
+		o.take(1, txn.PurposeEnd, "", "")
 		o.NotProposed(o.pending[0])
 		o.takeReady()
 		see(len(o.pending) == 1, "no time has passed")
@@ -260,7 +260,7 @@ var turnStories = []story{
 			o.take(rank+1, turn.ForAttempt, "a", "a")
 		}
 		o.after(times.DefaultRecoverAfter - 1)
-		o.take(1, turn.Alive, "", "")
+		o.take(1, txn.PurposeAlive, "", "")
 		o.after(times.DefaultRecoverAfter - 1)
 		o.take(5, turn.ForAttempt, "a", "a")
 		o.grants(1)
@@ -277,7 +277,7 @@ var turnStories = []story{
 	{"a user has turns at its own keys, and yields like others", "turn-beyond-rights refusal-without-credential", func(t *testing.T) {
 		o := newGuarded(t)
 		o.as(billing, wire.KindRead, &txn.ReadRequest{Nonce: 1, Turn: 1, Purpose: turn.ForAttempt, Stable: []txn.Range{{}}})
-		o.as(everyKey, wire.KindRead, &txn.ReadRequest{Turn: 1, Purpose: turn.End})
+		o.as(everyKey, wire.KindRead, &txn.ReadRequest{Turn: 1, Purpose: txn.PurposeEnd})
 		o.as(everyKey, wire.KindSubmit, o.submitOf(everyKey, writes("tax/a")))
 		o.as(everyKey, wire.KindSubmit, o.submitOf(everyKey, writes("price/a")))
 		o.after(times.DefaultLockTimeout)
@@ -290,7 +290,7 @@ var turnStories = []story{
 		o.pass(2 * times.SweepInterval)
 		o.take(2, turn.ForAttempt, "a", "")
 		see(len(o.pending) == 0, "the key stays")
-		o.take(1, turn.End, "", "")
+		o.take(1, txn.PurposeEnd, "", "")
 		o.pass(times.SweepInterval)
 		see(len(o.pending) == 1, "the key expires")
 	}},

@@ -16,7 +16,7 @@ func (l *Leader) Usage() usage.Report { return l.meter.Report(l.now) }
 
 func (m *meter) countRead(now wire.Time, r *read) {
 	m.Calls(now, r.from, r.calls(&txn.ReadReply{}))
-	m.Keys(now, len(r.keys), func(i int) []byte { return r.keys[i] })
+	m.Keys(now, len(r.Keys), func(i int) []byte { return r.Keys[i] })
 }
 
 func (m *meter) countCommand(now wire.Time, from wire.Caller, r *request) {

@@ -4,6 +4,7 @@ import (
 	"github.com/anodekv/anode/internal/auth/perm"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/leader/concurrency"
 	"github.com/anodekv/anode/txn/leader/duty"
 	"github.com/anodekv/anode/txn/leader/times"
 	"github.com/anodekv/anode/txn/participant"
@@ -90,22 +91,37 @@ func requireEncryption(from wire.Caller) *txn.Refusal {
 	return nil
 }
 
-func (l *Leader) readUsers(now wire.Time, from wire.Caller, body []byte) {
-	var m perm.UsersRequest
-	err := perm.UsersRequestBody.Decode(body, &m)
-	r := l.newRead(now, wire.KindUsers, from, m.Nonce)
-	if r.users = &m; err != nil {
+// usersQuery asks for a page of user records.
+type usersQuery struct{ perm.UsersRequest }
+
+func (l *Leader) readUsers(from wire.Caller, body []byte) {
+	q := new(usersQuery)
+	err := perm.UsersRequestBody.Decode(body, &q.UsersRequest)
+	r := l.newRead(readID{wire.KindUsers, from, q.Nonce}, q)
+	if err != nil {
 		l.refuseRead(r, participant.Malformed("%v", err))
 		return
 	}
 	l.admitRead(r, requireEncryption(from), true)
 }
 
-func (l *Leader) answerUsers(r *read, w *waiter) {
+func (*usersQuery) denial(_ *read, user *perm.Record) (key []byte, why string) {
+	if !user.IsAdmin() {
+		return nil, user.Denial("read the records of users")
+	}
+	return nil, ""
+}
+
+func (*usersQuery) showsKeys(*read) bool                      { return false }
+func (*usersQuery) checkSlots(*Leader, *read) *txn.Refusal    { return nil }
+func (*usersQuery) awaits(*concurrency.Manager, *read) uint64 { return 0 }
+func (*usersQuery) size(*read) txn.Size                       { return txn.Size{} }
+
+func (q *usersQuery) answer(l *Leader, r *read, w *waiter) {
 	table := l.state.Users()
 	reply := perm.UsersReply{Nonce: r.nonce, Digest: table.Digest()}
-	if reply.Digest != r.users.Digest {
-		reply.Records, reply.More = perm.Page(table.After(r.users.After))
+	if reply.Digest != q.Digest {
+		reply.Records, reply.More = perm.Page(table.After(q.After))
 	}
 	if body := perm.UsersReplyBody.Append(nil, &reply); l.admitAnswer(r, w, len(body)) {
 		l.traffic.countAnswer(r.kind, l.now.Sub(r.since))

@@ -55,7 +55,7 @@ func (l *Leader) waitRead(r *read, w *waiter, e concurrency.Event) {
 		r.copyTo(w)
 	}
 	l.wait(w, e)
-	if e.Cause != concurrency.Key || r.place != nil {
+	if e.Cause != concurrency.Key || r.asksForTurn() {
 		return
 	}
 	if why := whyStranded(l.recovery, l.now, e.Key); why != nil {

@@ -1,18 +1,24 @@
 package leader
 
 import (
+	"github.com/anodekv/anode/internal/auth/perm"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/leader/concurrency"
 	"github.com/anodekv/anode/txn/leader/recovery"
 	"github.com/anodekv/anode/txn/leader/watches"
 	"github.com/anodekv/anode/txn/participant"
+	"github.com/anodekv/anode/txn/topology"
 )
 
 // watchReplyBytes is more than a reply without changes and details takes.
 const watchReplyBytes = 96
 
-func (l *Leader) watch(now wire.Time, from wire.Caller, body []byte) {
-	w := &watches.Watch{From: from, Since: now}
+// watchQuery asks for changes.
+type watchQuery struct{ *watches.Watch }
+
+func (l *Leader) watch(from wire.Caller, body []byte) {
+	w := &watches.Watch{From: from, Since: l.now}
 	if err := txn.WatchRequestBody.Decode(body, &w.WatchRequest); err != nil {
 		l.refuseWatch(w, participant.Malformed("%v", err))
 	} else if l.role != leading {
@@ -29,8 +35,26 @@ func (l *Leader) watch(now wire.Time, from wire.Caller, body []byte) {
 
 // asRead returns a request for changes as a read.
 func asRead(w *watches.Watch) read {
-	return read{readID: readID{wire.KindWatch, w.From, w.Nonce}, watch: w, since: w.Since, ownership: w.Ownership}
+	return read{readID: readID{wire.KindWatch, w.From, w.Nonce}, query: watchQuery{w}, since: w.Since, Envelope: txn.Envelope{Ownership: w.Ownership}}
 }
+
+func (q watchQuery) denial(_ *read, user *perm.Record) (key []byte, why string) {
+	s := &q.Select
+	awaitsStamp := len(s.Prefix) > 0 && s.Prefix[0] == topology.ReservedByte && !s.Reserved // it selects no key
+	if !awaitsStamp && !user.MayRead(s.Prefix) {
+		return s.Prefix, user.Denial("watch all keys that begin with %.64q", s.Prefix)
+	}
+	return nil, ""
+}
+
+func (q watchQuery) checkSlots(l *Leader, r *read) *txn.Refusal {
+	return l.mover.CheckRead(r.Ownership, q.FirstTime(), nil, nil)
+}
+
+func (watchQuery) showsKeys(*read) bool                      { return true }
+func (watchQuery) awaits(*concurrency.Manager, *read) uint64 { return 0 }
+func (q watchQuery) size(*read) txn.Size                     { return txn.Size{Entries: 1, KeyBytes: len(q.Select.Prefix)} }
+func (q watchQuery) answer(l *Leader, _ *read, _ *waiter)    { l.admitWatch(q.Watch) }
 
 // admitWatch answers a request that its user may make, or keeps it. If it waits for a lock, a copy
 // learns that, as the copy of a read does. If it needs a time beyond a lock that an outage keeps,

@@ -27,10 +27,10 @@ import (
 // MaxLength bounds the time for which a transaction runs in its turn.
 const MaxLength wire.Duration = times.MaxTurn
 
-// Purpose says what a [txn.ReadRequest] without keys is for.
+// Purpose says what a transaction does in its turn.
 type Purpose = uint8
 
-// The first three purposes ask for a turn. The others get no answer.
+// The purposes of a [txn.TurnRequest].
 const (
 	// ForAttempt is a turn in which a function runs and commits.
 	ForAttempt Purpose = iota + 1
@@ -38,20 +38,6 @@ const (
 	ForCommit
 	// ForTimestamp is a turn in which a reader locks its keys for an instant.
 	ForTimestamp
-	// Alive says that the client still uses its turn.
-	Alive
-	// End ends a turn.
-	End
-	// KeepVersions says that a reader needs the versions since Time, or those of the last Age.
-	KeepVersions
-	// Awaited says that a request at another shard waits for the sender's transaction with the
-	// sequence number Turn.
-	Awaited
-	// Announce says what the transaction of a pipelined turn is about to write.
-	Announce
-	// Probe asks whether the shard could commit a last Prepare now. The leader answers when it is
-	// confirmed, and its log is on disk.
-	Probe
 )
 
 // An announcement has at most maxAnnounced writes, with maxAnnouncedBytes of keys and values.

@@ -83,7 +83,7 @@ type Resolve struct {
 	// Credential comes from the session, if Session is set. Otherwise another client asks, and it
 	// must be one of the same user or of an admin.
 	Credential wire.CredentialID
-	// Ownership is the same as in [txn.ReadRequest]. It counts only if another client asks.
+	// Ownership is the same as in [txn.Envelope]. It counts only if another client asks.
 	Ownership wire.Op
 	// Undecidable comes from a coordinator that cannot decide, because a participant has lost its
 	// data or is down. The leader starts transaction recovery at once. The log ignores it.
