@@ -96,7 +96,7 @@ func (a *readAhead) get(ctx context.Context, t *Txn, key string) (v txn.Value, o
 // memory for them it returns an empty range.
 func (a *readAhead) fetch(ctx context.Context, t *Txn, page *coordinator.Page) (txn.Range, error) {
 	none := txn.Range{Start: page.Start, End: page.Start}
-	replies, _, err := t.c.pages(ctx, a.layout, []coordinator.Page{*page}, t.pageOptions())
+	replies, _, err := t.c.pages(ctx, a.layout, t.scanAhead([]coordinator.Page{*page}))
 	if err != nil {
 		return none, err
 	}

@@ -263,7 +263,7 @@ func (b *buffer) addWork(k *conn.Call, writes bool) {
 		}
 		key := k.Key(e.key)
 		if reads {
-			k.Work.Reads = append(k.Work.Reads, txn.Read{Key: key, Found: e.found, At: e.at})
+			k.Commit.Work.Reads = append(k.Commit.Work.Reads, txn.Read{Key: key, Found: e.found, At: e.at})
 		}
 		if writes && e.written {
 			w := e.write
@@ -271,14 +271,14 @@ func (b *buffer) addWork(k *conn.Call, writes bool) {
 				w = e.comparingWrite()
 			}
 			w.Key = key
-			k.Work.Writes = append(k.Work.Writes, w)
+			k.Commit.Work.Writes = append(k.Commit.Work.Writes, w)
 		}
 	}
 	for i := 0; writes && i < len(b.order.required); i++ {
 		r := &b.order.required[i]
-		k.Work.Reads = append(k.Work.Reads, txn.Require(k.Key(r.key), txn.Timestamp(r.version)))
+		k.Commit.Work.Reads = append(k.Commit.Work.Reads, txn.Require(k.Key(r.key), txn.Timestamp(r.version)))
 	}
-	k.Scanned = b.scanned()
+	k.Commit.Scanned = b.scanned()
 }
 
 // makeRoom gives a call the memory for the work of a transaction, at once.

@@ -68,7 +68,7 @@ func (c *Client) touch(ctx context.Context, op Op, l *slots.Layout, linearizable
 	k, bound := c.conn.NewCall(conn.Scan), []byte("now")
 	k.Layout = l
 	for _, g := range shards {
-		k.Pages = append(k.Pages, coordinator.Page{Shard: g, ScanRequest: txn.ScanRequest{Start: bound, End: bound, Linearizable: linearizable}})
+		k.Scan.Pages = append(k.Scan.Pages, coordinator.Page{Shard: g, ScanRequest: txn.ScanRequest{Start: bound, End: bound, Linearizable: linearizable}})
 	}
 	if err := c.do(ctx, k, op.Name, op.Key); err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anodekv/anode/client/internal/conn"
 	"github.com/anodekv/anode/internal/env"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
@@ -126,7 +125,7 @@ func (c *Client) copyOf(ctx context.Context, shard wire.ShardID) (_ *Copy, silen
 func (c *Client) pageWithin(ctx context.Context, wait time.Duration, page coordinator.Page) (txn.ScanReply, error) {
 	ctx, cancel := c.env.WithTimeout(ctx, wait)
 	defer cancel()
-	replies, _, err := c.pages(ctx, nil, []coordinator.Page{page}, conn.ReadOptions{})
+	replies, _, err := c.pages(ctx, nil, coordinator.Scan{Pages: []coordinator.Page{page}})
 	if err != nil {
 		return txn.ScanReply{}, err
 	}

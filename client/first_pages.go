@@ -93,7 +93,7 @@ func (t *Txn) prefetchPages(ctx context.Context, queries []extra.Query) error {
 		return nil
 	}
 	defer t.contention.turn.resume(t.contention.turn.pause())
-	replies, shown, err := t.c.pages(ctx, layout, pages, t.pageOptions())
+	replies, shown, err := t.c.pages(ctx, layout, t.scanAhead(pages))
 	if err != nil {
 		return err
 	}

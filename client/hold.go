@@ -30,13 +30,13 @@ func (o *ownTurn) lockedTimestamp(ctx context.Context, op string) (txn.Timestamp
 		return 0, err
 	}
 	k := o.c.conn.NewCall(conn.Timestamp)
-	k.Layout, k.Turn = o.layout, &o.Request
+	k.Layout, k.Timestamp.Turn = o.layout, o.Rank
 	for _, p := range o.Parts {
 		locks := slices.Clone(p.Stable)
 		for i := range locks {
 			locks[i].At = txn.After(math.MaxUint64) // nothing changes after it, so the range only locks
 		}
-		k.Scanned = append(k.Scanned, coordinator.Part{Shard: p.Shard, Work: txn.Work{Ranges: locks}})
+		k.Timestamp.Locks = append(k.Timestamp.Locks, coordinator.Part{Shard: p.Shard, Work: txn.Work{Ranges: locks}})
 	}
 	now, err := o.c.commitTimestamp(ctx, op, k)
 	return now.at.Time, err

@@ -169,7 +169,7 @@ func (t *Txn) countEach(ctx context.Context, keys []string, found map[string]boo
 	err := t.c.withLayout(ctx, "scan", func(l *slots.Layout) (err error) {
 		if pages, err = t.countingPages(l, keys); err == nil {
 			cur.layout = l
-			replies, _, err = t.c.pages(ctx, l, pages, t.pageOptions())
+			replies, _, err = t.c.pages(ctx, l, t.scanAhead(pages))
 		}
 		return err
 	})

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/anodekv/anode/client/internal/conn"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -25,11 +24,11 @@ func (c *Client) Lookup(ctx context.Context, key string) (Pair, error) {
 	if err := c.checkKey("get", key); err != nil {
 		return Pair{}, err
 	}
-	return lookUp(ctx, c, conn.ReadOptions{Linearizable: true}, key)
+	return lookUp(ctx, c, txn.ReadOptions{Linearizable: true}, key)
 }
 
 // lookUp reads one key with its version, apart from any transaction.
-func lookUp(ctx context.Context, c *Client, how conn.ReadOptions, key string) (Pair, error) {
+func lookUp(ctx context.Context, c *Client, how txn.ReadOptions, key string) (Pair, error) {
 	how.Versions = true
 	k, err := c.read(ctx, "get", how, key)
 	if err != nil {
@@ -116,7 +115,7 @@ func (t *Txn) fetchVersion(ctx context.Context, key string) error {
 	t.distrust(e)
 	o := t.contention.turn
 	defer o.resume(o.pause())
-	now, err := lookUp(ctx, t.c, conn.ReadOptions{Linearizable: t.at == 0, At: t.at, TimeOfDay: t.timeOfDay, During: o.rank()}, key)
+	now, err := lookUp(ctx, t.c, txn.ReadOptions{Linearizable: t.at == 0, Time: t.at, TimeOfDay: t.timeOfDay, Turn: o.rank()}, key)
 	switch {
 	case hasKind(err, ErrNotFound), err == nil && !bytes.Equal(now.Value, e.value):
 		return newError("get", key, ErrConflict, nil)

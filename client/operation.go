@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/anodekv/anode/client/internal/conn"
 	"github.com/anodekv/anode/txn"
 )
 
@@ -238,7 +237,7 @@ func (t *Txn) validateAborted(ctx context.Context) error {
 			return err
 		}
 		waited[conflict.Shard] = true
-		if k, err := t.c.readKeys(ctx, Op{Name: "commit"}, conn.ReadOptions{}, []string{conflict.Key}); err == nil {
+		if k, err := t.c.readKeys(ctx, Op{Name: "commit"}, txn.ReadOptions{}, []string{conflict.Key}); err == nil {
 			t.c.conn.Release(k)
 		}
 	}

@@ -49,7 +49,7 @@ func (c *Client) Outcome(ctx context.Context, id TxnID) (Outcome, error) {
 	}
 	return observe(ctx, c, Op{Name: "outcome"}, func(ctx context.Context, _ *Result) (Outcome, error) {
 		k := c.conn.NewCall(conn.Outcome)
-		k.ID = id
+		k.Outcome = id
 		if err := c.do(ctx, k, "outcome", ""); err != nil {
 			return Pending, err
 		}

@@ -43,9 +43,9 @@ func (s sender) sendIn(ctx context.Context, l *slots.Layout, b *buffer, writes b
 	}
 	k := s.c.conn.NewCall(conn.Commit)
 	k.Layout = l
-	k.Counter = s.counter
+	k.Commit.Counter = s.counter
 	if s.turn.isOpen() {
-		k.Turn = &s.turn.Request
+		k.Commit.Turn = s.turn.Rank
 	}
 	b.addWork(k, writes)
 	sums, err := s.c.commit(ctx, k, "", s.stamp)

@@ -108,7 +108,7 @@ func (c *Client) timestamp(ctx context.Context, op string, of slots.Set) (now St
 func (c *Client) timestampAt(ctx context.Context, op string, l *slots.Layout, shards []wire.ShardID) (now Stamp, err error) {
 	err = c.retryTimestamp(ctx, op, func(ctx context.Context) (err error) {
 		k := c.conn.NewCall(conn.Timestamp)
-		k.Layout, k.Shards = l, shards
+		k.Layout, k.Timestamp.Shards = l, shards
 		now, err = c.commitTimestamp(ctx, op, k)
 		return err
 	})

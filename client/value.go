@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"github.com/anodekv/anode/client/internal/conn"
+	"github.com/anodekv/anode/txn"
 )
 
 // UpdateValue is [Client.Update] for functions with a result. It returns the result of the attempt
@@ -47,7 +47,7 @@ func (c *Client) GetMulti(ctx context.Context, keys ...string) ([][]byte, error)
 	case 0:
 		return nil, nil
 	case 1:
-		k, err := c.read(ctx, "get", conn.ReadOptions{Linearizable: true}, keys...)
+		k, err := c.read(ctx, "get", txn.ReadOptions{Linearizable: true}, keys...)
 		if err != nil {
 			return nil, err
 		}

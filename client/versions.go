@@ -72,7 +72,7 @@ func (t *Txn) explainConflict(ctx context.Context, err error) {
 		return
 	}
 	k := t.c.conn.NewCall(conn.Commit)
-	k.Layout, k.Scanned = t.c.conn.Layout(), []coordinator.Part{probe}
+	k.Layout, k.Commit.Scanned = t.c.conn.Layout(), []coordinator.Part{probe}
 	if _, err := t.c.commit(ctx, k, "", nil); isConflict(err) {
 		conflict.Cause = fmt.Errorf("the transaction is %w: the shard has dropped old versions, and cannot tell whether the key has changed", ErrTooOld)
 	}

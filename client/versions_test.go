@@ -11,7 +11,6 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/txn"
-	"github.com/anodekv/anode/txn/turn"
 )
 
 // reminderCase has the reads of a slow transaction, and the shards that must keep tombstones.

@@ -61,10 +61,12 @@ func runHiddenDeletion(seed int64) (confirmed int, err error) {
 		for _, key := range keys {
 			work.Writes = append(work.Writes, txn.Write{Key: key, Delete: deletes})
 		}
-		return do(func(token uint64) { c.coord.Commit(c.now(), token, work) }).Result == coordinator.ResultCommitted
+		return do(func(token uint64) { c.coord.Commit(c.now(), token, coordinator.Commit{Work: work}) }).Result == coordinator.ResultCommitted
 	}
 	read := func(keys ...[]byte) coordinator.Completion {
-		return do(func(token uint64) { c.coord.Read(c.now(), token, keys, true) })
+		return do(func(token uint64) {
+			c.coord.Read(c.now(), token, txn.KeyRead{Keys: keys, ReadOptions: txn.ReadOptions{Linearizable: true}})
+		})
 	}
 	s.nemesis.startMoves()
 	for range 6 {

@@ -83,7 +83,7 @@ func (d *driver) read(key string, linearizable bool, failed func(), then func(*c
 		r.Used(programs.Use{Kind: programs.UseRead, Keys: []string{key}})
 		r.Op(check.Read(key, seen))
 		then(&done, txn.Work{Reads: []txn.Read{{Key: []byte(key), Found: v.Found, At: v.At}}})
-	}), [][]byte{[]byte(key)}, linearizable)
+	}), txn.KeyRead{Keys: [][]byte{[]byte(key)}, ReadOptions: txn.ReadOptions{Linearizable: linearizable}})
 }
 
 // commit commits the transaction of the latest record.
@@ -105,7 +105,7 @@ func (d *driver) commit(work txn.Work, then func()) {
 			r.end(check.Aborted)
 		}
 		then()
-	}), work)
+	}), coordinator.Commit{Work: work})
 }
 
 // countMoved counts the calls that have ended because of a move.

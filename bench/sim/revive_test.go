@@ -37,7 +37,7 @@ func runRevival(seed int64) error {
 		}
 		put := func(key string) {
 			work := txn.Work{Writes: []txn.Write{{Key: []byte(key)}}}
-			winner.coord.CommitStamped(winner.now(), winner.await(func(coordinator.Completion) {}), work, nil)
+			winner.coord.Commit(winner.now(), winner.await(func(coordinator.Completion) {}), coordinator.Commit{Work: work, Stamped: true})
 		}
 		put("{j}session")
 		insert("{j}first")

@@ -10,7 +10,6 @@ import (
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/coordinator"
-	"github.com/anodekv/anode/txn/fastpath"
 	"github.com/anodekv/anode/txn/slots"
 )
 
@@ -28,6 +27,9 @@ type Config struct {
 	// NoGSOBatches means that the connection knows no pieces, so larger datagrams need IP
 	// fragments.
 	NoGSOBatches bool
+	// RankAt returns the rank of a turn at a key that is asked for now. Commits with a counter need
+	// it.
+	RankAt func(now wire.Time, key string) uint64
 	// MaxConflicts is the share of commits with a conflict above which nothing is shared. 0 means
 	// the default.
 	MaxConflicts float64
@@ -93,14 +95,9 @@ type call struct {
 	batches []*batch
 
 	// Of a read:
-	keys                    [][]byte
-	linearizable, forUpdate bool
-	age                     wire.Duration
-	values                  []txn.Value
-	consistent, shared      bool // so far
-	span                    fastpath.Span
-	doubts                  *fastpath.Doubts // see [Coordinator.ConfirmLater]
-	doubt                   fastpath.Doubt
+	read   txn.KeyRead
+	result coordinator.ReadResult // so far
+	shared bool                   // one of its requests has served another call, too
 
 	// Of a commit:
 	commits bool
@@ -111,7 +108,7 @@ type call struct {
 	// way until they are finished.
 	failed []txn.ID
 	cause  coordinator.Cause // why the last of them has failed
-	// counter and rank are those of [Coordinator.CommitAtCounter].
+	// counter is the queue in which it waits for a turn, or nil. rank is its own for that turn.
 	counter *counter
 	rank    uint64
 	// cancelled means that the caller has left, and that the result of its batch is about to come.
@@ -139,11 +136,10 @@ type batch struct {
 	bytes  []int          // of its request at each shard, or of the answer to a read
 	room   int            // the bound on each of those, if it commits
 
-	commits      bool
-	linearizable bool
-	doubts       *fastpath.Doubts // of all its members
-	counted      *counted         // or nil
-	adders       []adder          // in the order of the sums
+	commits bool
+	how     txn.ReadOptions // of a read
+	counted *counted        // or nil
+	adders  []adder         // in the order of the sums
 }
 
 // member is a transaction in a batch, or one key of a read.
@@ -243,14 +239,9 @@ func (c *Coordinator) sendAlone(now wire.Time, k *call) {
 	switch {
 	case c.outdated(k):
 	case k.commits:
-		c.Coordinator.Commit(now, k.token, k.work)
-	case k.forUpdate:
-		c.Coordinator.ReadForUpdate(now, k.token, k.keys, k.age)
+		c.Coordinator.Commit(now, k.token, coordinator.Commit{Work: k.work})
 	default:
-		c.Coordinator.Read(now, k.token, k.keys, k.linearizable)
-	}
-	if k.doubts != nil {
-		c.Coordinator.ConfirmLater(k.token, k.doubts)
+		c.Coordinator.Read(now, k.token, k.read)
 	}
 }
 

@@ -43,9 +43,17 @@ type merger struct {
 }
 
 // Commit is [coordinator.Coordinator.Commit].
-func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
+func (c *Coordinator) Commit(now wire.Time, token uint64, m coordinator.Commit) {
+	if m.Counter != "" {
+		c.commitAtCounter(now, token, &m)
+		return
+	}
+	if !m.MayMerge() {
+		c.Coordinator.Commit(now, token, m)
+		return
+	}
 	k := c.newCall(now, token)
-	k.commits, k.work = true, work
+	k.commits, k.work = true, m.Work
 	if !c.apart && c.mergeable(k) && !c.load.contended() {
 		if c.MayMerge(now, k.shards, &k.work) {
 			c.enqueue(&c.commits, k)
@@ -238,7 +246,7 @@ func (c *Coordinator) sendMerged(now wire.Time, b *batch) {
 	}
 	b.adders = c.adders(m.works)
 	c.register(now, b)
-	c.CommitMerged(now, b.token, m.works)
+	c.CommitMerged(now, b.token, m.works, 0)
 	clear(m.works)
 	m.works = m.works[:0]
 }

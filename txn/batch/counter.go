@@ -11,7 +11,7 @@ import (
 
 // Transactions that add to hot keys in several shards must lock them. They pass one at a time, each
 // with a write to the disks. So those of one client wait for a turn together, and become the parts
-// of one transaction. The same goes for one hot key below feature level 16.
+// of one transaction.
 //
 // They may have different participants. Alone, one that waits for a shard would keep the counter
 // locked for the others, too. If they are withdrawn, each is sent again alone.
@@ -30,7 +30,7 @@ type counter struct {
 	answered, queued bool
 }
 
-// FitsCounter reports whether work can be passed to [Coordinator.CommitAtCounter].
+// FitsCounter reports whether work can be committed with a key as its counter.
 func FitsCounter(work *txn.Work, key string) bool {
 	var size txn.Size
 	size.Add(work)
@@ -38,16 +38,16 @@ func FitsCounter(work *txn.Work, key string) bool {
 		slices.ContainsFunc(work.Writes, func(w txn.Write) bool { return w.Adds() && string(w.Key) == key })
 }
 
-// CommitAtCounter commits work over several shards that adds to a contended key, in a turn of about
-// some rank. If it cannot go with the others, its result is a conflict that is Blocked. After a
-// commit, the cause is [txn.ReasonQueued] if the key is still contended.
-func (c *Coordinator) CommitAtCounter(now wire.Time, token uint64, work txn.Work, key string, rank uint64) {
-	i := slices.IndexFunc(c.counters, func(q *counter) bool { return q.key == key })
+// commitAtCounter commits work over several shards that adds to a contended key, in a turn. If it
+// cannot go with the others, its result is a conflict that is Blocked. After a commit, the cause is
+// [txn.ReasonQueued] if the key is still contended.
+func (c *Coordinator) commitAtCounter(now wire.Time, token uint64, m *coordinator.Commit) {
+	i := slices.IndexFunc(c.counters, func(q *counter) bool { return q.key == m.Counter })
 	if i < 0 {
-		i, c.counters = len(c.counters), append(c.counters, &counter{key: key})
+		i, c.counters = len(c.counters), append(c.counters, &counter{key: m.Counter})
 	}
 	k, q := c.newCall(now, token), c.counters[i]
-	k.commits, k.work, k.rank, k.counter = true, work, rank, q
+	k.commits, k.work, k.rank, k.counter = true, m.Work, c.cfg.RankAt(now, m.Counter), q
 	q.calls, c.due = append(q.calls, k), true
 }
 
@@ -120,7 +120,7 @@ func (c *Coordinator) sendCounted(now wire.Time, q *counter) {
 	b.commits, b.counted = true, &counted{rank: q.turn.Rank, contended: q.queued || len(works) > 1}
 	b.adders = c.adders(works)
 	c.register(now, b)
-	c.CommitMergedInTurn(now, b.token, works, q.turn.Rank)
+	c.CommitMerged(now, b.token, works, q.turn.Rank)
 }
 
 // counted describes a batch that is sent in the turn of a counter.
@@ -161,5 +161,5 @@ func (c *Coordinator) endCounted(b *batch, all *coordinator.Completion) {
 // sendBack completes a call that has had no effect. Its caller sends it again, alone.
 func (c *Coordinator) sendBack(k *call) {
 	g, _ := k.layout.Of([]byte(k.counter.key))
-	c.complete(k, &coordinator.Completion{Result: coordinator.ResultConflict, Blocked: true, Key: []byte(k.counter.key), Shard: g})
+	c.complete(k, &coordinator.Completion{Result: coordinator.ResultConflict, Shard: g, CommitResult: coordinator.CommitResult{Blocked: true, Key: []byte(k.counter.key)}})
 }

@@ -15,7 +15,7 @@ func (p *client) order(g int, name string, more ...txn.Write) uint64 {
 	add := func(key string, n int64) txn.Write {
 		return txn.Write{Key: []byte(key), Op: txn.OpAdd, Value: txn.Number(n)}
 	}
-	p.CommitAtCounter(c.now, token, txn.Work{Writes: append(more, add(c.key(1, "n"), 1), add(c.key(g, name), 10))}, c.key(1, "n"), token)
+	p.Commit(c.now, token, coordinator.Commit{Work: txn.Work{Writes: append(more, add(c.key(1, "n"), 1), add(c.key(g, name), 10))}, Counter: c.key(1, "n")})
 	return token
 }
 

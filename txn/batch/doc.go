@@ -19,8 +19,8 @@
 //   - A caller whose context ends gets an unknown outcome, and its part is never sent again. So
 //     Outcome of the ID is right for it.
 //   - Ranges, requirements, StampTo and deletes within one shard are not merged, and of the
-//     operations only additions at hot keys (sums.go, counter.go). Nothing is merged below feature
-//     level 8, or while the client uses the fast path.
+//     operations only additions at hot keys (sums.go, counter.go). Nothing is merged while the
+//     client uses the fast path.
 //   - As conflicts rise, fewer transactions are merged. Nothing is shared while more than 5 % of
 //     the commits fail, or keys of more than 10 % of the reads are skipped.
 package batch

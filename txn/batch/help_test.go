@@ -148,7 +148,9 @@ func (c *cluster) newClient(change ...func(*Config)) *client {
 	for _, f := range change {
 		f(&cfg)
 	}
-	p := &client{Coordinator: New(cfg), cluster: c, done: map[uint64]coordinator.Completion{},
+	var p *client
+	cfg.RankAt = func(wire.Time, string) uint64 { return p.tokens }
+	p = &client{Coordinator: New(cfg), cluster: c, done: map[uint64]coordinator.Completion{},
 		addr: netip.AddrPortFrom(netip.MustParseAddr("10.0.0.1"), uint16(n))}
 	c.clients = append(c.clients, p)
 	for g := range testShards {
@@ -258,19 +260,19 @@ func (p *client) newToken() uint64 {
 
 func (p *client) read(linearizable bool, keys ...string) uint64 {
 	p.tokens++
-	p.Read(p.cluster.now, p.tokens, bytesOf(keys), linearizable)
+	p.Read(p.cluster.now, p.tokens, txn.KeyRead{Keys: bytesOf(keys), ReadOptions: txn.ReadOptions{Linearizable: linearizable}})
 	return p.tokens
 }
 
 func (p *client) readForUpdate(age wire.Duration, keys ...string) uint64 {
 	p.tokens++
-	p.ReadForUpdate(p.cluster.now, p.tokens, bytesOf(keys), age)
+	p.Read(p.cluster.now, p.tokens, txn.KeyRead{Keys: bytesOf(keys), ReadOptions: txn.ReadOptions{ForUpdate: true, Age: age}})
 	return p.tokens
 }
 
 func (p *client) commit(work txn.Work) uint64 {
 	p.tokens++
-	p.Commit(p.cluster.now, p.tokens, work)
+	p.Commit(p.cluster.now, p.tokens, coordinator.Commit{Work: work})
 	return p.tokens
 }
 

@@ -1,5 +1,7 @@
 package batch
 
+import "github.com/anodekv/anode/txn/coordinator"
+
 // Calls and batches are reused, because there is a call for each operation of a program. get
 // returns a zeroed value, whose buffers are empty.
 
@@ -25,8 +27,8 @@ func (p *pool) getCall() *call   { return take(&p.calls) }
 func (p *pool) getBatch() *batch { return take(&p.batches) }
 
 func (p *pool) putCall(k *call) {
-	clear(k.values)
-	*k = call{batches: k.batches[:0], values: k.values[:0], shards: k.shards[:0], bytes: k.bytes[:0]}
+	clear(k.result.Values)
+	*k = call{batches: k.batches[:0], result: coordinator.ReadResult{Values: k.result.Values[:0]}, shards: k.shards[:0], bytes: k.bytes[:0]}
 	if len(p.calls) < maxPooled {
 		p.calls = append(p.calls, k)
 	}

@@ -42,36 +42,23 @@ func (r *reader) measure(values []txn.Value) {
 }
 
 // Read is [coordinator.Coordinator.Read]. The keys must not change until the read is complete.
-func (c *Coordinator) Read(now wire.Time, token uint64, keys [][]byte, linearizable bool) {
+func (c *Coordinator) Read(now wire.Time, token uint64, r txn.KeyRead) {
+	if !r.MayShare() {
+		c.Coordinator.Read(now, token, r)
+		return
+	}
 	k := c.newCall(now, token)
-	k.keys, k.linearizable = keys, linearizable
-	c.addRead(now, k)
-}
-
-// ReadForUpdate is [coordinator.Coordinator.ReadForUpdate]. The keys must not change until the read
-// is complete. A read after a conflict goes alone, because it waits for its turn at the leader.
-func (c *Coordinator) ReadForUpdate(now wire.Time, token uint64, keys [][]byte, age wire.Duration) {
-	k := c.newCall(now, token)
-	k.keys, k.forUpdate, k.age = keys, true, age
-	if age > 0 {
+	k.read = r
+	if r.Age > 0 { // it has lost a conflict, and waits for its reservation at the leader
 		c.sendAlone(now, k)
 		return
 	}
 	c.addRead(now, k)
 }
 
-// ConfirmLater is [coordinator.Coordinator.ConfirmLater]. It must come before the next Tick.
-func (c *Coordinator) ConfirmLater(token uint64, doubts *fastpath.Doubts) {
-	if k := c.calls.Get(token); k != nil && k.state != alone {
-		k.doubts = doubts
-	} else {
-		c.Coordinator.ConfirmLater(token, doubts)
-	}
-}
-
 func (c *Coordinator) addRead(now wire.Time, k *call) {
-	large := len(k.keys) > maxSharedKeys || 2*(c.reader.valueBytes+valueOverhead) > maxAnswerBytes
-	if len(k.keys) == 0 || large || c.load.contended() || !c.owned(k.keys) {
+	large := len(k.read.Keys) > maxSharedKeys || 2*(c.reader.valueBytes+valueOverhead) > maxAnswerBytes
+	if len(k.read.Keys) == 0 || large || c.load.contended() || !c.owned(k.read.Keys) {
 		c.load.fade()
 		c.load.begin(k)
 		c.sendAlone(now, k)
@@ -102,22 +89,21 @@ func (c *Coordinator) sendReads(now wire.Time) {
 			c.separate(k)
 			continue
 		}
-		k.values = slices.Grow(k.values, len(k.keys))[:len(k.keys)]
-		k.consistent = k.linearizable
-		k.span = fastpath.Always()
-		for i, key := range k.keys {
+		k.result.Values = slices.Grow(k.result.Values, len(k.read.Keys))[:len(k.read.Keys)]
+		k.result.Consistent, k.result.Span = k.read.Linearizable, fastpath.Always()
+		how := txn.ReadOptions{Shared: true, Linearizable: k.read.Linearizable, ConfirmLater: k.read.ConfirmLater}
+		for i, key := range k.read.Keys {
 			g, _ := k.layout.Of(key)
-			c.readBatch(g, k.linearizable, k.doubts, max(len(key), r.valueBytes+valueOverhead)).join(k, i)
+			c.readBatch(g, &how, max(len(key), r.valueBytes+valueOverhead)).join(k, i)
 		}
 	}
 	for _, b := range r.open {
 		for _, m := range b.members {
-			r.keys = append(r.keys, m.call.keys[m.key])
+			r.keys = append(r.keys, m.call.read.Keys[m.key])
 			m.call.shared = m.call.shared || b.members[0].call != b.members[len(b.members)-1].call
 		}
 		c.register(now, b)
-		c.ReadShared(now, b.token, r.keys, b.linearizable)
-		c.Coordinator.ConfirmLater(b.token, b.doubts)
+		c.Coordinator.Read(now, b.token, txn.KeyRead{Keys: r.keys, ReadOptions: b.how})
 		clear(r.keys)
 		r.keys = r.keys[:0]
 	}
@@ -127,16 +113,15 @@ func (c *Coordinator) sendReads(now wire.Time) {
 }
 
 // readBatch returns a batch of this iteration with room for one more key, and takes the room.
-func (c *Coordinator) readBatch(g wire.ShardID, linearizable bool, doubts *fastpath.Doubts, bytes int) *batch {
+func (c *Coordinator) readBatch(g wire.ShardID, how *txn.ReadOptions, bytes int) *batch {
 	r := &c.reader
 	i := slices.IndexFunc(r.open, func(b *batch) bool {
-		return b.shards[0] == g && b.linearizable == linearizable && len(b.members) < txn.MaxSharedKeys &&
-			b.doubts == doubts && b.bytes[0]+bytes <= c.answerRoom()
+		return b.shards[0] == g && b.how == *how && len(b.members) < txn.MaxSharedKeys &&
+			b.bytes[0]+bytes <= c.answerRoom()
 	})
 	if i < 0 {
 		b := c.pool.getBatch()
-		b.shards, b.bytes, b.linearizable = append(b.shards, g), append(b.bytes, 0), linearizable
-		b.doubts = doubts
+		b.shards, b.bytes, b.how = append(b.shards, g), append(b.bytes, 0), *how
 		i, r.open = len(r.open), append(r.open, b)
 	}
 	r.open[i].bytes[0] += bytes
@@ -172,15 +157,15 @@ func (c *Coordinator) endReads(b *batch, done *coordinator.Completion) {
 
 // takeValues gives a read the values of the n members of a batch that begin at first.
 func (c *Coordinator) takeValues(k *call, b *batch, first, n int, done *coordinator.Completion) {
-	k.doubt = k.doubt.And(done.Doubt)
+	k.result.Doubt = k.result.Doubt.And(done.Doubt)
 	for i := first; i < first+n; i++ {
 		v := &done.Values[i]
-		k.values[b.members[i].key] = *v
-		k.span = k.span.And(c.SpanOf(done, b.shards[0], i))
+		k.result.Values[b.members[i].key] = *v
+		k.result.Span = k.result.Span.And(c.SpanOf(done, b.shards[0], i))
 		// Each answer shows another moment, also two of one shard. Then a value counts only if it
 		// was current when the read began.
-		if unchanged := done.Consistent || v.Found && v.At.Op <= done.Known; n < len(k.keys) && !unchanged {
-			k.consistent = false
+		if unchanged := done.Consistent || v.Found && v.At.Op <= done.Known; n < len(k.read.Keys) && !unchanged {
+			k.result.Consistent = false
 		}
 	}
 	if k.batches = slices.DeleteFunc(k.batches, func(other *batch) bool { return other == b }); len(k.batches) > 0 {
@@ -190,8 +175,8 @@ func (c *Coordinator) takeValues(k *call, b *batch, first, n int, done *coordina
 		c.stats.Reads++
 	}
 	c.load.skips.add(false)
-	c.reader.measure(k.values)
-	c.complete(k, &coordinator.Completion{Result: coordinator.ResultValues, Values: k.values, Consistent: k.consistent, Span: k.span, Doubt: k.doubt, Cause: done.Cause})
+	c.reader.measure(k.result.Values)
+	c.complete(k, &coordinator.Completion{Result: coordinator.ResultValues, ReadResult: k.result, Cause: done.Cause})
 }
 
 // separateRead lets a read begin again, alone. It will probably wait, so it no longer counts.

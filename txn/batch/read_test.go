@@ -159,7 +159,7 @@ func viewsRelyOnWhatWasKnownBefore() {
 	p.deliver(to(0))
 	q.put("new", keys...)
 	q.settle()
-	p.Coordinator.Coordinator.Read(c.now, p.newToken(), bytesOf(keys[1:]), true)
+	p.Coordinator.Coordinator.Read(c.now, p.newToken(), txn.KeyRead{Keys: bytesOf(keys[1:]), ReadOptions: txn.ReadOptions{Linearizable: true}})
 	p.iterate()
 	p.arrive(len(p.flying) - 1)
 	p.settle()

@@ -18,7 +18,7 @@ func TestAPutAllocatesNothing(t *testing.T) {
 	reply := make([]byte, 0, 64)
 	put := func() {
 		seq++
-		c.Commit(0, seq, work)
+		c.Commit(0, seq, Commit{Work: work})
 		if r := c.Ready(); len(r.Send) != 1 {
 			t.Fatalf("%+v", r)
 		}

@@ -73,7 +73,7 @@ func (o outage) writePatiently(name string, g wire.ShardID) (done Completion, to
 		if !sent {
 			if _, sent = c.MakeRoom(o.now, ClassWrite, []wire.ShardID{g}); sent {
 				token := o.client.ask(func(result Completion) { done, ended = result, true })
-				c.Commit(o.now, token, putWork(o.keysAt(name, []int{int(g)})...))
+				c.Commit(o.now, token, Commit{Work: putWork(o.keysAt(name, []int{int(g)})...)})
 			}
 			o.client.turn()
 		}
@@ -236,7 +236,7 @@ func (o outage) call(start func(token uint64)) (done Completion) {
 func (o outage) write(name string, shards ...int) Completion {
 	return o.call(func(token uint64) {
 		c := o.client.c
-		c.Commit(o.now, token, putWork(o.keysAt(name, shards)...))
+		c.Commit(o.now, token, Commit{Work: putWork(o.keysAt(name, shards)...)})
 		for _, t := range c.launched.all() {
 			t.withdrawal.offered = t.withdrawal.offered && o.withdrawable
 		}

@@ -37,7 +37,7 @@ func newBenchCluster() *benchCluster {
 // commit commits a transaction and returns when all shards know the outcome.
 func (b *benchCluster) commit(t testing.TB, work txn.Work) {
 	b.token++
-	b.c.Commit(0, b.token, work)
+	b.c.Commit(0, b.token, Commit{Work: work})
 	for b.c.Unfinished()+len(b.c.operations) > 0 {
 		r := b.c.Ready()
 		for _, m := range r.Send {

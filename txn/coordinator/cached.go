@@ -30,15 +30,12 @@ type cachedRead struct {
 }
 
 // prepare lets a read of one key ask for an offer, and gives it a head if the client has one.
-//
-// The kernel cannot see the flags of a request. So only a plain read of the present gets a head.
-// Its table has no versions.
-func (g *kernelReads) prepare(c *Coordinator, req *request, body *txn.ReadRequest) {
-	if body.Time != 0 || body.Turn != 0 || body.ForUpdate || body.Shared || !body.Linearizable && !body.Asks {
+func (g *kernelReads) prepare(c *Coordinator, req *request, body *txn.KeysRequest) {
+	if !body.MayCache() || !body.Linearizable && !body.Asks {
 		return
 	}
 	limit := c.cfg.CachedBytes()
-	if body.Versions || limit == 0 || !g.Wants() {
+	if limit == 0 || !g.Wants() {
 		return
 	}
 	r := &req.cached

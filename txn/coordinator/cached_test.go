@@ -92,7 +92,7 @@ func (s *kernelShard) next() uint64 {
 }
 
 func (s *kernelShard) get() sentRead {
-	s.c.Read(s.now, s.next(), [][]byte{cachedKey}, true)
+	s.c.Read(s.now, s.next(), txn.KeyRead{Keys: [][]byte{cachedKey}, ReadOptions: txn.ReadOptions{Linearizable: true}})
 	return s.sent()
 }
 
@@ -190,11 +190,17 @@ var cachedRules = map[string]func(*kernelShard){
 	"head-for-any-read": func(s *kernelShard) {
 		keys := [][]byte{cachedKey}
 		for name, read := range map[string]func(){
-			"of the past":  func() { s.c.ReadAt(s.now, s.next(), keys, 9, false) },
-			"for update":   func() { s.c.ReadForUpdate(s.now, s.next(), keys, 0) },
-			"in a turn":    func() { s.c.ReadInTurn(s.now, s.next(), keys, 9) },
-			"of callers":   func() { s.c.ReadShared(s.now, s.next(), keys, true) },
-			"of two keys ": func() { s.c.Read(s.now, s.next(), slices.Repeat(keys, 2), true) },
+			"of the past": func() { s.c.Read(s.now, s.next(), txn.KeyRead{Keys: keys, ReadOptions: txn.ReadOptions{Time: 9}}) },
+			"for update": func() {
+				s.c.Read(s.now, s.next(), txn.KeyRead{Keys: keys, ReadOptions: txn.ReadOptions{ForUpdate: true}})
+			},
+			"in a turn": func() { s.c.Read(s.now, s.next(), txn.KeyRead{Keys: keys, ReadOptions: txn.ReadOptions{Pipeline: 9}}) },
+			"of callers": func() {
+				s.c.Read(s.now, s.next(), txn.KeyRead{Keys: keys, ReadOptions: txn.ReadOptions{Shared: true, Linearizable: true}})
+			},
+			"of two keys ": func() {
+				s.c.Read(s.now, s.next(), txn.KeyRead{Keys: slices.Repeat(keys, 2), ReadOptions: txn.ReadOptions{Linearizable: true}})
+			},
 		} {
 			read()
 			r := s.sent()

@@ -10,34 +10,31 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// Commit commits a transaction. The keys and values of work must not change until it is complete.
-// If work has no writes, Commit must be called after all reads of the transaction were answered.
-// Use [Coordinator.CommitScanned] for work with ranges.
-func (c *Coordinator) Commit(now wire.Time, token uint64, work txn.Work) {
-	c.commitParts(now, token, c.split(&work), false, 0)
+// Commit is the commit of a transaction. The transaction fills it, and the layers below pass it on
+// unchanged.
+type Commit struct {
+	// Work has no ranges. Scanned has the ranges that the transaction has read, by shard.
+	Work    txn.Work
+	Scanned []Part
+	// Turn is the rank of the turn in which the transaction runs, or 0.
+	Turn uint64
+	// Stamped asks for the stamp of the commit. The transaction then does not take the fast path,
+	// because only the logs know its time. That time is later than every one that this client has
+	// seen, or the transaction is rejected with [txn.ReasonClock].
+	Stamped bool
+	// Counter is a contended key to which the work adds, or "". Package batch lets such commits
+	// wait for one turn together.
+	Counter string
 }
 
-// CommitScanned is [Coordinator.Commit] for a transaction that scanned. scanned contains the ranges
-// that it read in each shard, and work everything else.
-func (c *Coordinator) CommitScanned(now wire.Time, token uint64, work txn.Work, scanned []Part) {
-	c.commitParts(now, token, c.splitScanned(&work, scanned), false, 0)
-}
+// MayMerge reports whether nothing but its work can keep the commit from being merged with others.
+func (m *Commit) MayMerge() bool { return len(m.Scanned) == 0 && m.Turn == 0 && !m.Stamped }
 
-// CommitStamped is [Coordinator.CommitScanned] for a caller that wants the stamp of the commit. The
-// transaction does not take the fast path, because only the logs know its time. That time is later
-// than every one that this client has seen, or the transaction is rejected with [txn.ReasonClock].
-func (c *Coordinator) CommitStamped(now wire.Time, token uint64, work txn.Work, scanned []Part) {
-	c.commitParts(now, token, c.splitScanned(&work, scanned), true, 0)
-}
-
-// CommitParts is [Coordinator.Commit] for work that is split by shard already, in ascending order
-// of shard.
-func (c *Coordinator) CommitParts(now wire.Time, token uint64, parts []Part) {
-	c.commitParts(now, token, parts, false, 0)
-}
-
-func (c *Coordinator) commitParts(now wire.Time, token uint64, parts []Part, stamped bool, rank uint64) {
+// Commit commits a transaction. Its keys and values must not change until it is complete. If it has
+// no writes, Commit must be called after all of its reads were answered.
+func (c *Coordinator) Commit(now wire.Time, token uint64, m Commit) {
 	defer c.check()
+	parts := c.splitScanned(&m.Work, m.Scanned)
 	deletesOnly := len(parts) == 1 && twopc.DeletesOnly(&parts[0].Work)
 	if !c.admit(token, c.limitFor(deletesOnly).callers) || c.suspendFor(now, token, parts) {
 		return
@@ -46,40 +43,36 @@ func (c *Coordinator) commitParts(now wire.Time, token uint64, parts []Part, sta
 		c.validate(now, token, parts)
 		return
 	}
-	c.begin(now, token, parts, deletesOnly, stamped, rank)
+	c.begin(now, token, parts, deletesOnly, m.Stamped, m.Turn)
 }
 
-// CommitTimestamp commits an empty transaction at some shards, which must be in ascending order. At
-// the time of its commit, all of them can be read together. Every transaction that was acknowledged
-// before is visible then, because a shard gives later votes a later time. This does not depend on
-// the clock of the client or on correct clocks of the shards.
-func (c *Coordinator) CommitTimestamp(now wire.Time, token uint64, shards []wire.ShardID) {
+// Timestamp is a request for a time at which several shards can be read together.
+type Timestamp struct {
+	// Shards are in ascending order.
+	Shards []wire.ShardID
+	// Locks, in place of Shards, has ranges that are locked until the timestamp is taken.
+	Locks []Part
+	// Turn is the rank of the turn that keeps writers away from those ranges, or 0.
+	Turn uint64
+}
+
+// Timestamp commits a transaction without writes. Every transaction that was acknowledged before is
+// visible at the time of that commit, because a shard gives later votes a later time. This does not
+// depend on the clock of the client or on correct clocks of the shards.
+func (c *Coordinator) Timestamp(now wire.Time, token uint64, t Timestamp) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(true).callers) {
 		return
 	}
-	parts := make([]Part, len(shards))
-	for i, g := range shards {
-		parts[i].Shard = g
+	parts := slices.Grow(t.Locks, len(t.Shards))
+	for _, id := range t.Shards {
+		parts = append(parts, Part{Shard: id})
 	}
-	if slices.ContainsFunc(shards, c.removed) {
+	usesReserve := len(t.Locks) == 0 // like a delete, it works at a shard that is full
+	if slices.ContainsFunc(t.Shards, c.removed) {
 		c.complete(Completion{Token: token, Result: ResultMoved})
 	} else if !c.suspendFor(now, token, parts) {
-		c.begin(now, token, parts, true, true, 0)
-	}
-}
-
-// LockedTimestamp is [Coordinator.CommitTimestamp] for a transaction with ranges, which it locks
-// until its commit.
-func (c *Coordinator) LockedTimestamp(now wire.Time, token uint64, parts []Part) {
-	c.TimestampInTurn(now, token, parts, 0)
-}
-
-// TimestampInTurn is [Coordinator.LockedTimestamp] in the turn of a rank.
-func (c *Coordinator) TimestampInTurn(now wire.Time, token uint64, parts []Part, rank uint64) {
-	defer c.check()
-	if c.admit(token, c.limitFor(true).callers) && !c.suspendFor(now, token, parts) {
-		c.begin(now, token, parts, false, true, rank)
+		c.begin(now, token, parts, usesReserve, true, t.Turn)
 	}
 }
 

@@ -95,17 +95,9 @@ func revised[T any](codec wire.Codec[T], body []byte, change func(*T)) []byte {
 	return codec.Append(make([]byte, 0, newBody), &r)
 }
 
-// ConfirmLater lets a read or a scan that has just begun complete when the leaders have answered.
-// Its completion is Consistent, and has its Span, only if doubts confirms its Doubt.
-func (c *Coordinator) ConfirmLater(token uint64, doubts *fastpath.Doubts) {
-	if rd := c.operations[token].read; rd != nil {
-		rd.doubts = doubts
-	}
-}
-
 // accepts reports whether an answer may be used now, and whether followers have confirmed it, to
-// the leader or to this client. If it has to wait for them, it is handled again later. For
-// [Coordinator.ConfirmLater] it counts as confirmed, with a doubt.
+// the leader or to this client. If it has to wait for them, it is handled again later. With
+// the option ConfirmLater it counts as confirmed, with a doubt.
 func (c *Coordinator) accepts(now wire.Time, req *request, from Target, kind wire.Kind, body, terms []byte) (ok, confirmed bool) {
 	s, g := &req.fast, &req.shard.confirming
 	t, ok := g.terms.Parse(terms)
@@ -121,7 +113,7 @@ func (c *Coordinator) accepts(now wire.Time, req *request, from Target, kind wir
 	if t.Unconfirmed && !g.followers.Confirm(s.question, &t.Members) {
 		patience := t.Saves + times.FollowerPatience
 		rd := req.read
-		if rd.doubts == nil {
+		if !rd.confirmLater {
 			if len(s.answer) == 0 {
 				g.held = append(g.held, req)
 				req.Answered(now, from.Replica)
@@ -130,7 +122,7 @@ func (c *Coordinator) accepts(now wire.Time, req *request, from Target, kind wir
 			s.answer, s.kind, s.from, s.members = append(s.answer[:0], body...), kind, from, t.Members
 			return false, false
 		}
-		rd.doubt = rd.doubt.And(rd.doubts.Add(from.Shard, &g.followers, s.question, &t.Members, now.Add(patience)))
+		rd.Doubt = rd.Doubt.And(c.cfg.Doubts.Add(from.Shard, &g.followers, s.question, &t.Members, now.Add(patience)))
 	}
 	switch took := now.Sub(req.Begun()); {
 	case t.Saves == 0:

@@ -23,18 +23,18 @@ func TestNoAnswerIsUsedUnconfirmed(t *testing.T) {
 		want := ResultValues
 		switch i / 2 {
 		case 0:
-			c.Read(0, 1, [][]byte{key}, true)
+			c.Read(0, 1, txn.KeyRead{Keys: [][]byte{key}, ReadOptions: txn.ReadOptions{Linearizable: true}})
 			answer = func(terms []byte) {
 				c.Step(0, Target{}, wire.KindReadReply, enc(&txn.ReadReply{Nonce: c.nonce, Values: []txn.Value{{}}, Applied: 9, Terms: terms}))
 			}
 		case 1:
-			c.Scan(0, 1, []Page{{ScanRequest: txn.ScanRequest{Linearizable: true}}})
+			c.Scan(0, 1, Scan{Pages: []Page{{ScanRequest: txn.ScanRequest{Linearizable: true}}}})
 			answer = func(terms []byte) {
 				c.Step(0, Target{}, wire.KindScanReply, enc(&txn.ScanReply{Nonce: c.nonce, At: txn.After(9), Terms: terms}))
 			}
 		default:
 			want = []Result{ResultCommitted, ResultConflict}[i/2-2]
-			c.Commit(0, 1, txn.Work{Reads: []txn.Read{{Key: key}}})
+			c.Commit(0, 1, Commit{Work: txn.Work{Reads: []txn.Read{{Key: key}}}})
 			answer = func(terms []byte) {
 				c.Step(0, Target{}, wire.KindValidateReply, enc(&txn.ValidateReply{Nonce: c.nonce, Valid: want == ResultCommitted, Terms: terms}))
 			}

@@ -42,6 +42,9 @@ type Config struct {
 	// LogOnly, if set, reports whether new transactions must do without the fast path, and new
 	// reads without questions to followers.
 	LogOnly func() bool
+	// Doubts gets the answers that reads with the option ConfirmLater have used before followers had
+	// confirmed them. It must be set for such reads.
+	Doubts *fastpath.Doubts
 	// CountsAsSmall, if set, reports whether a read or a scan should end with
 	// [Completion.AnswerBytes] rather than wait at a leader for room for a large answer.
 	CountsAsSmall func(token uint64) bool
@@ -278,7 +281,7 @@ func (c *Coordinator) HasReady() bool {
 }
 
 // Ready returns what must be sent and which operations are complete. The lists, the bodies and
-// [Completion.Values] are valid until the next call and must not be changed. The values themselves
+// [ReadResult.Values] are valid until the next call and must not be changed. The values themselves
 // belong to the caller.
 func (c *Coordinator) Ready() Ready {
 	r := c.ready

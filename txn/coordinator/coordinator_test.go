@@ -18,7 +18,7 @@ func single(t *testing.T, change func(*Config)) *Coordinator {
 	cfg.Map = topology.NewMap(1)
 	change(&cfg)
 	c := New(cfg)
-	c.Commit(0, 1<<60, putWork("open"))
+	c.Commit(0, 1<<60, Commit{Work: putWork("open")})
 	c.Step(0, Target{}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: 1, Session: 1}))
 	c.Step(0, Target{}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 2}, Status: txn.StatusCommitted}))
 	wantDone(t, c, 1<<60, ResultCommitted)
@@ -46,13 +46,13 @@ func committed(c *Coordinator, seq uint64) {
 func TestCallersBeyondTheLimitAreTurnedAway(t *testing.T) {
 	c := single(t, func(cfg *Config) { cfg.MaxOpen = 3 })
 	for token := range uint64(3) {
-		c.Read(0, token, [][]byte{[]byte("k")}, false)
+		c.Read(0, token, txn.KeyRead{Keys: [][]byte{[]byte("k")}})
 	}
-	c.Read(0, 3, [][]byte{[]byte("k")}, false)
+	c.Read(0, 3, txn.KeyRead{Keys: [][]byte{[]byte("k")}})
 	wantDone(t, c, 3, ResultOverloaded)
 	c.Cancel(0, 1)
 	wantDone(t, c, 1, ResultCancelled)
-	c.Read(0, 4, [][]byte{[]byte("k")}, false)
+	c.Read(0, 4, txn.KeyRead{Keys: [][]byte{[]byte("k")}})
 	if r := c.Ready(); len(r.Done) != 0 || len(r.Send) != 1 {
 		t.Errorf("there is room again: %+v", r)
 	}
@@ -61,15 +61,15 @@ func TestCallersBeyondTheLimitAreTurnedAway(t *testing.T) {
 func TestUnfinishedTransactionsCountThoughTheirCallersAreGone(t *testing.T) {
 	c := single(t, func(cfg *Config) { cfg.MaxOpen = 2 })
 	for token := range uint64(2) {
-		c.Commit(0, token, putWork("k"))
+		c.Commit(0, token, Commit{Work: putWork("k")})
 		c.Cancel(0, token)
 	}
-	c.Commit(0, 2, putWork("k"))
+	c.Commit(0, 2, Commit{Work: putWork("k")})
 	if done := wantDone(t, c, 2, ResultOverloaded); done.Cause.String() != "shard 0: no answer" {
 		t.Errorf("the obstacle is the shard that does not answer: %v", done.Cause)
 	}
 	committed(c, 3)
-	c.Commit(0, 3, putWork("k"))
+	c.Commit(0, 3, Commit{Work: putWork("k")})
 	if n := c.Unfinished(); n != 2 {
 		t.Errorf("%d unfinished, want the old one and the new one", n)
 	}
@@ -77,18 +77,18 @@ func TestUnfinishedTransactionsCountThoughTheirCallersAreGone(t *testing.T) {
 
 func TestNumbersDoNotRunAwayFromTheMark(t *testing.T) {
 	c := single(t, func(cfg *Config) { cfg.MaxSpan = 10 })
-	c.Commit(0, 0, putWork("stuck"))
+	c.Commit(0, 0, Commit{Work: putWork("stuck")})
 	c.Ready()
 	for token := uint64(1); token < 10; token++ {
-		c.Commit(0, token, putWork("k"))
+		c.Commit(0, token, Commit{Work: putWork("k")})
 		committed(c, 3+token)
 		wantDone(t, c, token, ResultCommitted)
 	}
-	c.Commit(0, 10, putWork("k"))
+	c.Commit(0, 10, Commit{Work: putWork("k")})
 	wantDone(t, c, 10, ResultOverloaded)
 	committed(c, 3)
 	wantDone(t, c, 0, ResultCommitted)
-	c.Commit(0, 11, putWork("k"))
+	c.Commit(0, 11, Commit{Work: putWork("k")})
 	committed(c, 13)
 	wantDone(t, c, 11, ResultCommitted)
 }
@@ -99,11 +99,11 @@ func TestWhatDoesNotFitIsNotSent(t *testing.T) {
 	for i := range work.Writes {
 		work.Writes[i] = txn.Write{Key: fmt.Append(nil, "k", i), Value: make([]byte, txn.BasicValueBytes)}
 	}
-	c.Commit(0, 1, work)
+	c.Commit(0, 1, Commit{Work: work})
 	if done := wantDone(t, c, 1, ResultRejected); done.Cause.Reason != txn.ReasonTooLarge {
 		t.Errorf("%v", done.Cause)
 	}
-	c.Commit(0, 2, txn.Work{Writes: work.Writes[:txn.BasicTransactionBytes/txn.BasicValueBytes]})
+	c.Commit(0, 2, Commit{Work: txn.Work{Writes: work.Writes[:txn.BasicTransactionBytes/txn.BasicValueBytes]}})
 	if r := c.Ready(); len(r.Send) != 1 {
 		t.Errorf("the largest transaction fits: %+v", r)
 	}
@@ -111,19 +111,19 @@ func TestWhatDoesNotFitIsNotSent(t *testing.T) {
 
 func TestATokenInUseIsABug(t *testing.T) {
 	c := single(t, func(*Config) {})
-	c.Read(0, 1, [][]byte{[]byte("k")}, false)
+	c.Read(0, 1, txn.KeyRead{Keys: [][]byte{[]byte("k")}})
 	defer func() {
 		if recover() == nil {
 			t.Error("no panic")
 		}
 	}()
-	c.Read(0, 1, [][]byte{[]byte("k")}, false)
+	c.Read(0, 1, txn.KeyRead{Keys: [][]byte{[]byte("k")}})
 }
 
 func TestOutcomesAreForgottenInTheEnd(t *testing.T) {
 	c := single(t, func(*Config) {})
 	for seq := uint64(3); seq < 3+maxOutcomes+1; seq++ {
-		c.Commit(0, seq, putWork("k"))
+		c.Commit(0, seq, Commit{Work: putWork("k")})
 		c.Cancel(0, seq)
 		committed(c, seq)
 	}
@@ -145,8 +145,8 @@ func TestTheSameSeedSaysTheSame(t *testing.T) {
 		var b strings.Builder
 		c := New(testConfig(7))
 		for token := range uint64(50) {
-			c.Commit(wire.Time(token), token, putWork(fmt.Sprint("a", token), fmt.Sprint("b", token), fmt.Sprint("c", token)))
-			c.Read(wire.Time(token), 100+token, [][]byte{fmt.Appendf(nil, "a%d", token), fmt.Appendf(nil, "d%d", token)}, false)
+			c.Commit(wire.Time(token), token, Commit{Work: putWork(fmt.Sprint("a", token), fmt.Sprint("b", token), fmt.Sprint("c", token))})
+			c.Read(wire.Time(token), 100+token, txn.KeyRead{Keys: [][]byte{fmt.Appendf(nil, "a%d", token), fmt.Appendf(nil, "d%d", token)}})
 		}
 		for g := range wire.ShardID(4) {
 			for first := range uint64(5) {
@@ -176,8 +176,8 @@ func FuzzCoordinatorStep(f *testing.F) {
 	f.Add(uint8(0), uint32(0), []byte(nil))
 	f.Fuzz(func(t *testing.T, kind uint8, from uint32, body []byte) {
 		c := single(&testing.T{}, func(*Config) {})
-		c.Commit(0, 1, putWork("k"))
-		c.Read(0, 2, [][]byte{[]byte("k")}, false)
+		c.Commit(0, 1, Commit{Work: putWork("k")})
+		c.Read(0, 2, txn.KeyRead{Keys: [][]byte{[]byte("k")}})
 		for range 2 {
 			c.Step(1, Target{Shard: wire.ShardID(from), Replica: wire.ReplicaID(from >> 16)}, wire.Kind(kind), body)
 		}

@@ -21,7 +21,7 @@ func wronglyDelayed(t *testing.T) string {
 	const commit, otherCaller = wire.KindCommit, 9
 	var c *Coordinator
 	var keys []string
-	read := func(token uint64, key string) { c.Read(0, token, [][]byte{[]byte(key)}, false) }
+	read := func(token uint64, key string) { c.Read(0, token, txn.KeyRead{Keys: [][]byte{[]byte(key)}}) }
 	for _, tc := range []struct {
 		event   string
 		awaited bool // says the first vote
@@ -30,7 +30,7 @@ func wronglyDelayed(t *testing.T) string {
 	}{
 		{"nothing", false, func() { c.Tick(wire.Time(times.MaxCommitDelay - 1)) }, nil},
 		{"the deadline", false, func() { due, _ := c.NextDeadline(); c.Tick(due) }, []wire.Kind{commit, commit}},
-		{"a later write", false, func() { c.Commit(0, 2, putWork(keys[0])) }, []wire.Kind{commit, wire.KindSubmit}},
+		{"a later write", false, func() { c.Commit(0, 2, Commit{Work: putWork(keys[0])}) }, []wire.Kind{commit, wire.KindSubmit}},
 		{"a read of another key", false, func() { read(2, "other") }, []wire.Kind{wire.KindRead}},
 		{"a read of a written key", false, func() { read(2, keys[1]) }, []wire.Kind{commit, wire.KindRead}},
 		{"a request that has waited before", true, func() {}, []wire.Kind{wire.KindRead, commit}},
@@ -41,7 +41,7 @@ func wronglyDelayed(t *testing.T) string {
 		c, keys = early(t)
 		c.shards[0].repliesEarly = false
 		read(otherCaller, "other")
-		c.Commit(0, 1, putWork(keys...))
+		c.Commit(0, 1, Commit{Work: putWork(keys...)})
 		c.Ready()
 		voteOf(c, 0, tc.awaited)
 		voteOf(c, 1, false)
@@ -68,9 +68,9 @@ func TestARepeatedVoteAnswersNoRequest(t *testing.T) {
 	const queued = 50
 	c, keys := early(t)
 	c.shards[0].repliesEarly, c.shards[1].repliesEarly = false, false
-	c.Commit(0, 1, putWork(keys...))
+	c.Commit(0, 1, Commit{Work: putWork(keys...)})
 	for i := range uint64(queued) {
-		c.Commit(0, 2+i, putWork(keys[0]))
+		c.Commit(0, 2+i, Commit{Work: putWork(keys[0])})
 	}
 	voteOf(c, 0, true)
 	voteOf(c, 1, true)
@@ -86,7 +86,7 @@ func TestARepeatedVoteAnswersNoRequest(t *testing.T) {
 func TestLocksAreNotHeldWhileAParticipantIsOverloaded(t *testing.T) {
 	c, keys := early(t)
 	c.shards[0].repliesEarly = false
-	c.Commit(0, 1, putWork(keys...))
+	c.Commit(0, 1, Commit{Work: putWork(keys...)})
 	voteOf(c, 0, false)
 	c.Ready()
 	id, late := txn.ID{Client: 0xc, Seq: 4}, wire.Time(times.MaxOverloadedWait)
@@ -108,7 +108,7 @@ func TestLocksAreNotHeldWhileAParticipantIsOverloaded(t *testing.T) {
 // The next copy for the overloaded participant may be due only after transaction recovery.
 func TestALateVoteDoesNotWaitForAnOverloadedParticipant(t *testing.T) {
 	c, keys := early(t)
-	c.Commit(0, 1, putWork(keys...))
+	c.Commit(0, 1, Commit{Work: putWork(keys...)})
 	c.Ready()
 	id := txn.ID{Client: 0xc, Seq: 4}
 	c.Step(0, Target{Shard: 1}, wire.KindRefusal, enc(&txn.Refusal{Kind: wire.KindPrepare, ID: id, Reason: txn.ReasonOverloaded}))

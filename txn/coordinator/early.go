@@ -77,7 +77,7 @@ func (c *Coordinator) onEarly(now wire.Time, from Target, body []byte) {
 	switch {
 	case p == nil:
 	case r.Status == txn.StatusNo:
-		c.reportFastOutcome(now, p.transaction, Completion{Result: ResultConflict, Key: r.Key, Shard: from.Shard})
+		c.reportFastOutcome(now, p.transaction, Completion{Result: ResultConflict, Shard: from.Shard, CommitResult: CommitResult{Key: r.Key}})
 	default:
 		c.seen = max(c.seen, r.Time)
 		p.tally.Yes(r.View, r.Incarnations)

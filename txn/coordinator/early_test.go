@@ -25,7 +25,7 @@ func early(t *testing.T) (c *Coordinator, keys []string) {
 		}
 		keys = append(keys, fmt.Sprint("k", i))
 	}
-	c.Commit(0, 1<<60, putWork(keys...))
+	c.Commit(0, 1<<60, Commit{Work: putWork(keys...)})
 	for g := range wire.ShardID(2) {
 		c.Step(0, Target{Shard: g}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: 1 + uint64(g), Session: 1}))
 	}
@@ -75,7 +75,7 @@ func sentKinds(r *Ready) (kinds []wire.Kind) {
 // wrong, or "".
 func commitsOnFastPath(t *testing.T) string {
 	c, keys := early(t)
-	c.Commit(0, 1, putWork(keys...))
+	c.Commit(0, 1, Commit{Work: putWork(keys...)})
 	if r := c.Ready(); !slices.Equal(sentKinds(&r), slices.Repeat([]wire.Kind{wire.KindPropose}, 6)) {
 		return fmt.Sprintf("it was not proposed to all replicas: %v", sentKinds(&r))
 	}
@@ -83,7 +83,7 @@ func commitsOnFastPath(t *testing.T) string {
 	if r := c.Ready(); len(r.Done) != 1 || r.Done[0].Result != ResultCommitted || len(r.Send) != 0 {
 		return fmt.Sprintf("an early decision: %+v, and %v are sent", r.Done, sentKinds(&r))
 	}
-	c.Commit(0, 2, putWork(keys[0]))
+	c.Commit(0, 2, Commit{Work: putWork(keys[0])})
 	var s txn.Submit
 	if r := c.Ready(); len(r.Send) != 3 || txn.SubmitBody.Decode(proposed(r.Send[0].Body)[1:], &s) != nil || s.LowWater != 4 {
 		return fmt.Sprintf("the next transaction has the mark %d, and the logs have not answered to number 4", s.LowWater)
@@ -107,7 +107,7 @@ func TestFastDecision(t *testing.T) {
 // A log that says something else than what was reported is counted.
 func TestContradictionsAreCounted(t *testing.T) {
 	c, keys := early(t)
-	c.Commit(0, 1, putWork(keys...))
+	c.Commit(0, 1, Commit{Work: putWork(keys...)})
 	decide(c, 4)
 	answerAll(c, 4, txn.StatusNo)
 	if n := c.Stats().Ignored[IgnoredContradiction]; n != 1 {
@@ -119,7 +119,7 @@ func TestContradictionsAreCounted(t *testing.T) {
 // what the coordinator did wrong, or "".
 func runsAgain(t *testing.T) string {
 	c, keys := early(t)
-	c.Commit(0, 1, putWork(keys[0]))
+	c.Commit(0, 1, Commit{Work: putWork(keys[0])})
 	c.Ready()
 	c.Step(0, Target{}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: txn.StatusExpired}))
 	if r := c.Ready(); len(r.Send) != 0 || len(r.Done) != 1 || r.Done[0].Result != ResultUnknown {
@@ -138,7 +138,7 @@ func TestAProposalIsACopyInFlight(t *testing.T) {
 // have lost its data.
 func TestALossAfterAFastDecision(t *testing.T) {
 	c, keys := early(t)
-	c.Commit(0, 1, putWork(keys...))
+	c.Commit(0, 1, Commit{Work: putWork(keys...)})
 	decide(c, 4)
 	wantDone(t, c, 1, ResultCommitted)
 	c.Step(0, Target{}, wire.KindRefusal, enc(&txn.Refusal{Kind: wire.KindPrepare, ID: txn.ID{Client: 0xc, Seq: 4}, Reason: txn.ReasonDataLoss}))

@@ -13,7 +13,7 @@ import (
 // range of the key, and at most one shows it.
 
 // askFormerOwners adds these scans for some keys of a read, and reports whether it goes on.
-func (c *Coordinator) askFormerOwners(now wire.Time, rd *read, part *keyPart, q *txn.ReadRequest) bool {
+func (c *Coordinator) askFormerOwners(now wire.Time, rd *read, part *keyPart, q *txn.ReadOptions) bool {
 	// The keys have one present owner, so they have the same candidates.
 	shards, err := c.layout.OwnersSince(slots.OfKey(part.keys[0]), int64(q.Time))
 	if errors.Is(err, slots.ErrRemoved) {
@@ -39,9 +39,9 @@ func (c *Coordinator) askFormerOwners(now wire.Time, rd *read, part *keyPart, q 
 // onFormerValue handles the answer to such a scan.
 func (c *Coordinator) onFormerValue(now wire.Time, from Target, req *request, page *txn.ScanReply) {
 	if len(page.Pairs) > 0 {
-		req.read.values[req.slots[0]] = txn.Value{Found: true, Value: page.Pairs[0].Value, Expires: page.Pairs[0].Expires}
-		if req.read.versions != nil {
-			req.read.versions[req.slots[0]] = page.Pairs[0].Version
+		req.read.Values[req.slots[0]] = txn.Value{Found: true, Value: page.Pairs[0].Value, Expires: page.Pairs[0].Expires}
+		if req.read.Versions != nil {
+			req.read.Versions[req.slots[0]] = page.Pairs[0].Version
 		}
 	} else if page.More { // it says nothing about the key
 		c.ignore(IgnoredMalformed)

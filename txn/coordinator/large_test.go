@@ -19,7 +19,7 @@ func TestSmallPreparesFollowLargeOnes(t *testing.T) {
 		c.cfg.MaxBody = txn.MaxCommandBytes
 		work := putWork(keys...)
 		work.Writes[1].Value = make([]byte, largeBody)
-		c.Commit(0, 1, work)
+		c.Commit(0, 1, Commit{Work: work})
 		if sent := c.Ready().Send; len(sent) != 1 || sent[0].To.Shard != 1 {
 			t.Fatalf("%d requests are sent first, want only the large one", len(sent))
 		}

@@ -26,7 +26,7 @@ func newHotClient() *hotClient {
 			c.keys = append(c.keys, key)
 		}
 	}
-	c.Commit(0, 1, putWork(c.keys...))
+	c.Commit(0, 1, Commit{Work: putWork(c.keys...)})
 	for g := range wire.ShardID(3) {
 		c.Step(0, Target{Shard: g}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: 1 + uint64(g), Session: 1}))
 	}
@@ -67,7 +67,7 @@ func (c *hotClient) does(want string) {
 }
 
 func (c *hotClient) begins() {
-	c.Commit(0, 2, putWork(c.keys...))
+	c.Commit(0, 2, Commit{Work: putWork(c.keys...)})
 	c.does("Prepare 0, Prepare 1")
 }
 
@@ -92,7 +92,7 @@ var lastScenarios = []lastScenario{
 			c.does("committed")
 			c.hear(txn.TxnReply{Status: txn.StatusCommitted, Time: 10}, 2)
 			c.does("Commit 0, Commit 1")
-			c.Commit(0, 3, putWork(c.keys...)) // the votes have not called the key hot
+			c.Commit(0, 3, Commit{Work: putWork(c.keys...)}) // the votes have not called the key hot
 			c.does(proposedToAll)
 		}},
 	{"after a no it never leaves", "", func(c *hotClient) {
@@ -104,20 +104,20 @@ var lastScenarios = []lastScenario{
 	{"a hot key that was read is locked", "read-key-goes-last", func(c *hotClient) {
 		work := putWork(c.keys...)
 		work.Reads = []txn.Read{{Key: []byte(c.keys[2])}}
-		c.Commit(0, 2, work)
+		c.Commit(0, 2, Commit{Work: work})
 		c.does(proposedToAll)
 	}},
 	{"so are hot keys in two shards", "two-hot-shards-go-last", func(c *hotClient) {
 		c.begins()
 		c.hear(txn.TxnReply{Status: txn.StatusYes, Hot: []byte(c.keys[0])}, 0)
-		c.Commit(0, 3, putWork(c.keys...))
+		c.Commit(0, 3, Commit{Work: putWork(c.keys...)})
 		c.does(proposedToAll)
 	}},
 	{"and one in a large part, which goes first", "large-part-goes-last", func(c *hotClient) {
 		c.cfg.MaxBody = txn.MaxCommandBytes
 		work := putWork(c.keys...)
 		work.Writes[2].Value = make([]byte, largeBody)
-		c.Commit(0, 2, work)
+		c.Commit(0, 2, Commit{Work: work})
 		c.does("Prepare 2")
 	}},
 	{"after the last Prepare, a cancelled transaction asks only that shard to refuse it", "", func(c *hotClient) {
@@ -134,7 +134,7 @@ var lastScenarios = []lastScenario{
 		c.does("Resolve 2")
 		c.hear(txn.TxnReply{Status: txn.StatusRefused}, 2)
 		c.MakeRoom(wire.Time(times.LateAfter), ClassWrite, []wire.ShardID{2})
-		c.Commit(wire.Time(times.LateAfter), 3, putWork(c.keys[2]))
+		c.Commit(wire.Time(times.LateAfter), 3, Commit{Work: putWork(c.keys[2])})
 		c.does("conflict, Abort 0, Abort 1, Propose 2")
 	}},
 }

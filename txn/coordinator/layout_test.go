@@ -94,39 +94,39 @@ var moveScenarios = []struct {
 }{
 	{"all requests name the version", "", func(m *mover) {
 		m.learn(slots.Entry{Shard: 1, Version: 7, Slots: upperHalf})
-		m.Read(0, 1, [][]byte{[]byte(m.leaves)}, true)
-		m.Scan(0, 2, []Page{{Shard: 1}})
-		m.Commit(0, 3, txn.Work{Reads: []txn.Read{{Key: []byte(m.leaves)}}})
-		m.Commit(0, 4, putWork(m.leaves))
-		m.Commit(0, 5, putWork(m.stays, m.leaves))
+		m.Read(0, 1, txn.KeyRead{Keys: [][]byte{[]byte(m.leaves)}, ReadOptions: txn.ReadOptions{Linearizable: true}})
+		m.Scan(0, 2, Scan{Pages: []Page{{Shard: 1}}})
+		m.Commit(0, 3, Commit{Work: txn.Work{Reads: []txn.Read{{Key: []byte(m.leaves)}}}})
+		m.Commit(0, 4, Commit{Work: putWork(m.leaves)})
+		m.Commit(0, 5, Commit{Work: putWork(m.stays, m.leaves)})
 		m.Outcome(0, 6, otherID)
 		m.expect("Read1@7 Scan1@7 Validate1@7 Submit1@7 Prepare0 Prepare1@7 Resolve0 Resolve1@7")
 	}},
 	{"only calls that need a moving key wait", "", func(m *mover) {
 		m.learn(released)
-		m.Read(0, 1, [][]byte{[]byte(m.leaves)}, true)
-		m.Commit(0, 2, putWork(m.stays, m.leaves))
+		m.Read(0, 1, txn.KeyRead{Keys: [][]byte{[]byte(m.leaves)}, ReadOptions: txn.ReadOptions{Linearizable: true}})
+		m.Commit(0, 2, Commit{Work: putWork(m.stays, m.leaves)})
 		m.Outcome(0, 3, otherID)
-		m.Commit(0, 4, putWork(m.stays))
+		m.Commit(0, 4, Commit{Work: putWork(m.stays)})
 		m.expect("Submit0 ask")
 		m.Cancel(0, 2)
 		m.learn(released, taken)
 		m.expect("2:cancelled 1:moved 3:moved")
 	}},
 	{"a refused read does not wait for ever", "suspended-for-ever", func(m *mover) {
-		m.Read(0, 1, [][]byte{[]byte(m.leaves)}, true)
+		m.Read(0, 1, txn.KeyRead{Keys: [][]byte{[]byte(m.leaves)}, ReadOptions: txn.ReadOptions{Linearizable: true}})
 		m.refuse(1, wire.KindRead, txn.ID{})
-		m.Commit(0, 2, putWork(m.leaves))
+		m.Commit(0, 2, Commit{Work: putWork(m.leaves)})
 		m.expect("Read1 ask")
 		m.now, _ = m.NextDeadline()
 		m.expect("ask")
 		m.now = wire.Time(times.MaxSuspended)
 		m.expect("ask 1:moved 2:moved")
-		m.Commit(m.now, 3, putWork(m.leaves))
+		m.Commit(m.now, 3, Commit{Work: putWork(m.leaves)})
 		m.expect("Submit1")
 	}},
 	{"a refused transaction is repeated when the log has refused it", "", func(m *mover) {
-		m.Commit(0, 1, putWork(m.leaves))
+		m.Commit(0, 1, Commit{Work: putWork(m.leaves)})
 		m.refuse(1, wire.KindSubmit, m.last())
 		m.expect("Submit1 Resolve1 ask")
 		m.learn(released, taken)
@@ -135,43 +135,43 @@ var moveScenarios = []struct {
 		m.expect("1:moved")
 	}},
 	{"a transaction that was sent may commit before the move", "sent-transaction-moves", func(m *mover) {
-		m.Commit(0, 1, putWork(m.leaves))
+		m.Commit(0, 1, Commit{Work: putWork(m.leaves)})
 		m.learn(released, taken)
 		m.answer(1, m.last(), txn.StatusCommitted)
 		m.expect("Submit1 1:committed")
 	}},
 	{"a no because of the version is no conflict", "version-is-conflict", func(m *mover) {
-		m.Commit(0, 1, putWork(m.stays, m.leaves))
+		m.Commit(0, 1, Commit{Work: putWork(m.stays, m.leaves)})
 		m.answer(1, m.last(), txn.StatusNo)
 		m.expect("Prepare0 Prepare1 Abort0 ask")
 		m.learn(released, taken)
 		m.expect("1:moved")
 	}},
 	{"a transaction keeps its version in a new session", "resubmitted-in-new-layout", func(m *mover) {
-		m.Commit(0, 1, putWork(m.leaves))
+		m.Commit(0, 1, Commit{Work: putWork(m.leaves)})
 		m.learn(released, taken)
 		m.answer(1, m.last(), txn.StatusExpired)
 		m.Step(0, Target{Shard: 1}, wire.KindSessionReply, enc(&txn.SessionReply{Level: feature.Newest, Client: 0xc, First: m.last().Seq, Session: 20}))
 		m.expect("Submit1 OpenSession1 Submit1")
 	}},
 	{"a read leaves a former owner that is silent", "read-stays-at-source", func(m *mover) {
-		m.Read(0, 1, [][]byte{[]byte(m.leaves)}, true)
-		m.Read(0, 2, [][]byte{[]byte(m.stays)}, true)
+		m.Read(0, 1, txn.KeyRead{Keys: [][]byte{[]byte(m.leaves)}, ReadOptions: txn.ReadOptions{Linearizable: true}})
+		m.Read(0, 2, txn.KeyRead{Keys: [][]byte{[]byte(m.stays)}, ReadOptions: txn.ReadOptions{Linearizable: true}})
 		m.learn(released, taken)
 		m.expect("Read1 Read0 1:moved")
 	}},
 	{"a read of the past asks former owners", "past-read-at-target", func(m *mover) {
 		m.learn(released, taken)
 		keys := [][]byte{[]byte(m.leaves)}
-		m.ReadAt(0, 1, keys, 102, false)
-		m.ReadAt(0, 2, keys, 100, false)
+		m.Read(0, 1, txn.KeyRead{Keys: keys, ReadOptions: txn.ReadOptions{Time: 102}})
+		m.Read(0, 2, txn.KeyRead{Keys: keys, ReadOptions: txn.ReadOptions{Time: 100}})
 		m.Step(0, Target{Shard: 1}, wire.KindScanReply, enc(&txn.ScanReply{Nonce: m.nonce - 1, Pairs: []txn.Pair{{Key: keys[0], Value: []byte("v")}}}))
 		m.Step(0, Target{Shard: 2}, wire.KindScanReply, enc(&txn.ScanReply{Nonce: m.nonce}))
 		if v := m.expect("Read2@9 Scan1@7 Scan2@9 2:values").Done[0].Values[0]; !v.Found || string(v.Value) != "v" {
 			panic("the value is missing")
 		}
 		m.learn(retired, taken)
-		m.ReadAt(0, 3, keys, 100, false)
+		m.Read(0, 3, txn.KeyRead{Keys: keys, ReadOptions: txn.ReadOptions{Time: 100}})
 		m.expect("3:rejected")
 	}},
 	{"an outcome is asked of new and former owners", "lookup-skips-source", func(m *mover) {
@@ -191,7 +191,7 @@ var moveScenarios = []struct {
 		m.expect("Resolve0 Resolve2@9 1:forgotten")
 	}},
 	{"nothing waits for a removed shard", "removed-shard-is-awaited", func(m *mover) {
-		m.Commit(0, 1, putWork(m.stays, m.leaves))
+		m.Commit(0, 1, Commit{Work: putWork(m.stays, m.leaves)})
 		m.answer(1, m.last(), txn.StatusYes)
 		m.learn(retired, taken)
 		m.answer(0, m.last(), txn.StatusCommitted)

@@ -23,7 +23,7 @@ func TestNoShardIsAskedToRememberTooMuch(t *testing.T) {
 	seqs := map[uint64]uint64{}
 	commit := func(g int) {
 		token++
-		c.Commit(0, token, putWork(keys[g]))
+		c.Commit(0, token, Commit{Work: putWork(keys[g])})
 	}
 	serve := func(skip uint64) (done []Completion) {
 		for {

@@ -92,9 +92,9 @@ func (c *Coordinator) onLookup(now wire.Time, l *lookup, from Target, r *txn.Txn
 	req.Answered(now, from.Replica)
 	switch r.Status {
 	case txn.StatusCommitted:
-		c.endLookup(l, Completion{Result: ResultCommitted, Time: r.Time, Shard: from.Shard})
+		c.endLookup(l, Completion{Result: ResultCommitted, Shard: from.Shard, CommitResult: CommitResult{Time: r.Time}})
 	case txn.StatusNo, txn.StatusAborted:
-		c.endLookup(l, Completion{Result: ResultConflict, Key: r.Key, Shard: from.Shard})
+		c.endLookup(l, Completion{Result: ResultConflict, Shard: from.Shard, CommitResult: CommitResult{Key: r.Key}})
 	case txn.StatusYes:
 		req.Cause = Cause{Group: from.Shard, Status: r.Status, Detail: "its participants are about to settle it"}
 		c.sender.Postpone(now, &req.Request, times.RecoveryPause)

@@ -12,28 +12,11 @@ import (
 
 // CommitMerged commits the transactions of several callers as one, see [txn.Parts]. The index in
 // works is the number of the part. There must be a write, no range, no empty key, and no key that
-// two parts have in common. It does not keep the list works.
+// two parts have in common. rank is that of their turn, or 0. It does not keep the list works.
 //
 // A [ResultConflict] without a key is the fault of no part. [ResultMoved] comes without a wait, and
 // [Coordinator.MayMerge] then keeps the parts apart.
-func (c *Coordinator) CommitMerged(now wire.Time, token uint64, works []txn.Work) {
-	c.CommitMergedInTurn(now, token, works, 0)
-}
-
-// MayMergeSums reports whether work can be sent at once, merged with others that add to the same
-// keys. It must have several participants.
-func (c *Coordinator) MayMergeSums(now wire.Time, work *txn.Work) bool {
-	parts := c.split(work)
-	return len(parts) > 1 && !slices.ContainsFunc(parts, func(p Part) bool {
-		if _, down := c.Down(now, ClassWrite, p.Shard); down {
-			return true
-		}
-		return c.unusable(p.Shard) || !c.shard(p.Shard).ready(now, c.cfg.SessionIdle, false)
-	})
-}
-
-// CommitMergedInTurn is [Coordinator.CommitMerged] in the turn of a rank.
-func (c *Coordinator) CommitMergedInTurn(now wire.Time, token uint64, works []txn.Work, rank uint64) {
+func (c *Coordinator) CommitMerged(now wire.Time, token uint64, works []txn.Work, rank uint64) {
 	defer c.check()
 	if len(works) > txn.MaxParts {
 		panic(fmt.Sprintf("coordinator: a merged transaction of %d parts", len(works)))
@@ -55,6 +38,18 @@ func (c *Coordinator) CommitMergedInTurn(now wire.Time, token uint64, works []tx
 		t.participants[i].parts = numbers[i]
 	}
 	c.proceed(now, t)
+}
+
+// MayMergeSums reports whether work can be sent at once, merged with others that add to the same
+// keys. It must have several participants.
+func (c *Coordinator) MayMergeSums(now wire.Time, work *txn.Work) bool {
+	parts := c.split(work)
+	return len(parts) > 1 && !slices.ContainsFunc(parts, func(p Part) bool {
+		if _, down := c.Down(now, ClassWrite, p.Shard); down {
+			return true
+		}
+		return c.unusable(p.Shard) || !c.shard(p.Shard).ready(now, c.cfg.SessionIdle, false)
+	})
 }
 
 // splitMerged returns the union of works by shard, in ascending order, and the numbers of

@@ -45,9 +45,9 @@ func numbersWrongly(t *testing.T) string {
 	c, k := merging(t)
 	reader := putWork(k[1][1])
 	reader.Reads = []txn.Read{{Key: []byte(k[0][1])}}
-	c.CommitMerged(0, 1, []txn.Work{putWork(k[1][0], k[0][0]), reader, putWork(k[0][2], k[1][2])})
-	c.CommitMerged(0, 2, []txn.Work{putWork(k[0][0], k[0][1]), putWork(k[0][2])})
-	c.Commit(0, 3, putWork(k[0][0]))
+	c.CommitMerged(0, 1, []txn.Work{putWork(k[1][0], k[0][0]), reader, putWork(k[0][2], k[1][2])}, 0)
+	c.CommitMerged(0, 2, []txn.Work{putWork(k[0][0], k[0][1]), putWork(k[0][2])}, 0)
+	c.Commit(0, 3, Commit{Work: putWork(k[0][0])})
 	want := []string{
 		fmt.Sprintf("read %s %s %s [0 2]", k[0][1], k[0][0], k[0][2]),
 		fmt.Sprintf("%s %s %s [0 1 2]", k[1][0], k[1][1], k[1][2]),
@@ -80,7 +80,7 @@ func forgetsWhoLeft(t *testing.T) string {
 		{Status: txn.StatusYes}, {Status: txn.StatusYes, Provisional: true}, {Status: txn.StatusNo}, {Status: txn.StatusNo, Provisional: true},
 	} {
 		c, k := merging(t)
-		c.CommitMerged(0, 1, []txn.Work{putWork(k[0][0], k[1][0]), putWork(k[0][1], k[1][1])})
+		c.CommitMerged(0, 1, []txn.Work{putWork(k[0][0], k[1][0]), putWork(k[0][1], k[1][1])}, 0)
 		c.Ready()
 		left, sent := c.Leave(1)
 		if r := c.Ready(); !sent || left.Result != ResultUnknown || left.ID.Seq != 4 || len(r.Send)+len(r.Done) > 0 {
@@ -111,7 +111,7 @@ func forgetsWhoLeft(t *testing.T) string {
 // left would ask for the old one.
 func runsAgainWithWhoLeft(t *testing.T) string {
 	c, k := merging(t)
-	c.CommitMerged(0, 1, []txn.Work{putWork(k[0][0]), putWork(k[0][1])})
+	c.CommitMerged(0, 1, []txn.Work{putWork(k[0][0]), putWork(k[0][1])}, 0)
 	c.Ready()
 	left, _ := c.Leave(1)
 	sent, done := hears(c, 0, txn.TxnReply{Status: txn.StatusExpired})
@@ -142,7 +142,7 @@ func TestMergedTransactions(t *testing.T) {
 func TestLeavingBeforeAnythingIsSent(t *testing.T) {
 	c, k := merging(t)
 	c.shard(0).session = 0
-	c.CommitMerged(0, 1, []txn.Work{putWork(k[0][0]), putWork(k[0][1])})
+	c.CommitMerged(0, 1, []txn.Work{putWork(k[0][0]), putWork(k[0][1])}, 0)
 	for _, token := range []uint64{1, 2} { // 2 is no operation
 		if done, sent := c.Leave(token); sent || done.Result != ResultCancelled || done.ID != (txn.ID{}) {
 			t.Errorf("token %d: %+v, sent: %v", token, done, sent)

@@ -128,8 +128,8 @@ func (s *bankClient) transfer() {
 			w.Reads = append(w.Reads, txn.Read{Key: keys[i], Found: v.Found, At: v.At})
 			w.Writes = append(w.Writes, txn.Write{Key: keys[i], Value: strconv.AppendInt(nil, int64(n+change[i]), 10)})
 		}
-		s.c.Commit(s.b.now, s.ask(s.ended), w)
-	}), keys, false)
+		s.c.Commit(s.b.now, s.ask(s.ended), Commit{Work: w})
+	}), txn.KeyRead{Keys: keys})
 }
 
 func (s *bankClient) ended(done Completion) {

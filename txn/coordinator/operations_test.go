@@ -20,7 +20,7 @@ func addWork(keys ...string) (w txn.Work) {
 func TestSums(t *testing.T) {
 	for _, recovered := range []bool{false, true} {
 		c, keys := early(t)
-		c.Commit(0, 1, addWork(keys...))
+		c.Commit(0, 1, Commit{Work: addWork(keys...)})
 		reply := func(g wire.ShardID, status txn.Status) {
 			c.Step(0, Target{Shard: g}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: status, Sums: []int64{10 + int64(g)}}))
 		}
@@ -43,7 +43,7 @@ func TestSums(t *testing.T) {
 // An operation that fails is no conflict: to retry it does not help.
 func TestFailedOperation(t *testing.T) {
 	c, keys := early(t)
-	c.Commit(0, 1, addWork(keys[0]))
+	c.Commit(0, 1, Commit{Work: addWork(keys[0])})
 	c.Step(0, Target{}, wire.KindTxnReply, enc(&txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: 4}, Status: txn.StatusNo, Key: []byte(keys[0]), Failure: txn.FailureNumber}))
 	if done := wantDone(t, c, 1, ResultFailed); done.Failure != txn.FailureNumber || string(done.Key) != keys[0] {
 		t.Errorf("%+v", done)

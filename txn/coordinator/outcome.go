@@ -18,7 +18,7 @@ func (c *Coordinator) commit(now wire.Time, t *transaction) {
 		c.paths.countTime(now, t)
 	}
 	if sums, ok := t.sums(); ok { // otherwise they come with the answers to the Commit
-		c.setOutcome(t, Completion{Result: ResultCommitted, Time: t.time, Sums: sums})
+		c.setOutcome(t, Completion{Result: ResultCommitted, CommitResult: CommitResult{Time: t.time, Sums: sums}})
 	}
 	if c.mayDelay(t) {
 		c.delayCommits(now, t)
@@ -64,7 +64,7 @@ func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 
 // conflict returns what the caller learns from a participant that does not vote yes.
 func conflict(p *participant, r *txn.TxnReply) Completion {
-	done := Completion{Result: ResultConflict, Key: r.Key, Shard: p.shard.id, Failure: r.Failure, Blocked: r.Blocked}
+	done := Completion{Result: ResultConflict, Shard: p.shard.id, CommitResult: CommitResult{Key: r.Key, Failure: r.Failure, Blocked: r.Blocked}}
 	if r.Failure == txn.FailureDenied {
 		done.Result, done.Cause = ResultRejected, Cause{Group: p.shard.id, Reason: txn.ReasonDenied, Detail: string(r.Denial)}
 	} else if r.Failure != 0 {
@@ -116,7 +116,7 @@ func (c *Coordinator) finishIfDone(t *transaction) {
 	if t.outcome.Result == 0 { // no participant has a record, or the sums were not known
 		done := Completion{Result: ResultUnknown, Shard: t.cause.Group}
 		if sums, ok := t.sums(); ok && t.stage == stageCommitting {
-			done = Completion{Result: ResultCommitted, Time: t.time, Sums: sums}
+			done = Completion{Result: ResultCommitted, CommitResult: CommitResult{Time: t.time, Sums: sums}}
 		} else if t.neverVoted {
 			done.Result = ResultConflict
 		}

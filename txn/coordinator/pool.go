@@ -29,7 +29,7 @@ type pool struct {
 	txnReply    txn.TxnReply
 	readReply   txn.ReadReply
 	submit      txn.Submit
-	readRequest txn.ReadRequest
+	keysRequest txn.KeysRequest
 	encoded     []*request
 	onePart     [1]Part
 	keyParts    []keyPart

@@ -20,7 +20,7 @@ func TestWhatIsHandedOutStaysAsItIs(t *testing.T) {
 // changesHandedOut returns which part of a result of Ready has changed before the next call, or "".
 func changesHandedOut(c *Coordinator) string {
 	ask := func(token uint64) (nonce uint64) {
-		c.Read(0, token, [][]byte{fmt.Appendf(nil, "key%d", token), []byte("other")}, false)
+		c.Read(0, token, txn.KeyRead{Keys: [][]byte{fmt.Appendf(nil, "key%d", token), []byte("other")}})
 		return c.nonce
 	}
 	answer := func(nonce uint64) {
@@ -67,7 +67,7 @@ func TestLargeBodiesAreNotKept(t *testing.T) {
 	for n := range uint64(100) {
 		work := putWork("k")
 		work.Writes[0].Value = make([]byte, 1<<16)
-		c.Commit(0, n, work)
+		c.Commit(0, n, Commit{Work: work})
 		c.Ready()
 		committed(c, 3+n)
 		c.Ready()

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn"
 )
 
 // A replica that demands a proof of the client's address has not processed earlier requests. They
@@ -13,7 +14,7 @@ func TestRequestsAreRepeatedWithAProof(t *testing.T) {
 	c := New(testConfig(1))
 	keys := [][]byte{newScenario().key(t, "0/a"), newScenario().key(t, "1/a")}
 	for token := range uint64(3) {
-		c.Read(0, token, keys[:1], true)
+		c.Read(0, token, txn.KeyRead{Keys: keys[:1], ReadOptions: txn.ReadOptions{Linearizable: true}})
 	}
 	if sent := c.Ready().Send; len(sent) != 3 || sent[0].Proof != 0 {
 		t.Fatalf("%+v", sent)
@@ -33,7 +34,7 @@ func TestRequestsAreRepeatedWithAProof(t *testing.T) {
 	if sent := c.Ready().Send; len(sent) > 0 {
 		t.Errorf("repeated twice: %+v", sent)
 	}
-	c.Read(3, 3, keys[1:], true)
+	c.Read(3, 3, txn.KeyRead{Keys: keys[1:], ReadOptions: txn.ReadOptions{Linearizable: true}})
 	if sent := c.Ready().Send; len(sent) != 1 || sent[0].Proof != 77 {
 		t.Errorf("another group is asked with %+v", sent)
 	}
@@ -42,7 +43,7 @@ func TestRequestsAreRepeatedWithAProof(t *testing.T) {
 	if sent := c.Ready().Send; len(sent) != 1 || sent[0].Proof != 88 {
 		t.Errorf("repeated as %+v", sent)
 	}
-	c.Read(5, 4, keys[:1], true)
+	c.Read(5, 4, txn.KeyRead{Keys: keys[:1], ReadOptions: txn.ReadOptions{Linearizable: true}})
 	if sent := c.Ready().Send; len(sent) != 1 || sent[0].Proof != 77 {
 		t.Errorf("the first group is asked with %+v", sent)
 	}

@@ -71,7 +71,7 @@ func (c *Coordinator) reportVoted(now wire.Time, t *transaction) {
 	if !ok {
 		return
 	}
-	done := Completion{Result: ResultCommitted, Time: t.time, Sums: sums}
+	done := Completion{Result: ResultCommitted, CommitResult: CommitResult{Time: t.time, Sums: sums}}
 	for i := range t.participants {
 		done.Time = max(done.Time, t.participants[i].voteTime)
 	}

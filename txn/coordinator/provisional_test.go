@@ -14,7 +14,7 @@ import (
 func voting(t *testing.T) (c *Coordinator, keys []string) {
 	c, keys = early(t)
 	c.cfg.LogOnly = func() bool { return true }
-	c.Commit(0, 1, putWork(keys...))
+	c.Commit(0, 1, Commit{Work: putWork(keys...)})
 	c.Ready()
 	return c, keys
 }
@@ -41,7 +41,7 @@ func commitsProvisionally(t *testing.T) string {
 	if !slices.Equal(sent, []wire.Kind{wire.KindCommit, wire.KindCommit}) || len(done) > 0 || c.AwaitsVotes() {
 		return fmt.Sprintf("after the final votes: %v are sent, %+v", sent, done)
 	}
-	c.Commit(0, 2, putWork(keys[0]))
+	c.Commit(0, 2, Commit{Work: putWork(keys[0])})
 	var s txn.Submit
 	if r := c.Ready(); txn.SubmitBody.Decode(r.Send[0].Body, &s) != nil || s.LowWater != 4 || s.After != 70 {
 		return fmt.Sprintf("the next transaction has the mark %d, and follows the time %d", s.LowWater, s.After)
@@ -71,7 +71,7 @@ func TestOnlyTheCallerActsOnProvisionalVotes(t *testing.T) {
 
 func proposalFails(t *testing.T) string {
 	c, keys := early(t)
-	c.Commit(0, 1, putWork(keys...))
+	c.Commit(0, 1, Commit{Work: putWork(keys...)})
 	no := txn.TxnReply{Status: txn.StatusNo, Key: []byte(keys[0]), Early: true, Provisional: true}
 	if _, done := hears(c, 0, no); len(done) > 0 {
 		return fmt.Sprintf("after a provisional no: %+v", done)
@@ -81,7 +81,7 @@ func proposalFails(t *testing.T) string {
 		return fmt.Sprintf("after the final no: %+v", done)
 	}
 	for i := range uint64(3) { // the retry goes to the leader alone
-		c.Commit(0, 2+i, putWork(keys[0]))
+		c.Commit(0, 2+i, Commit{Work: putWork(keys[0])})
 		m, s := c.Ready().Send[0], txn.Submit{}
 		if m.Kind == wire.KindPropose {
 			m.Body = proposed(m.Body)[1:]
@@ -160,7 +160,7 @@ func TestTheFirstTransactionsAskForFinalVotes(t *testing.T) {
 	c, keys := early(t)
 	c.cfg.LogOnly, c.cfg.FinalFirst = func() bool { return true }, 2
 	for token, want := range []bool{false, true} {
-		c.Commit(0, uint64(token), putWork(keys...))
+		c.Commit(0, uint64(token), Commit{Work: putWork(keys...)})
 		var p twopc.Prepare
 		if err := twopc.PrepareBody.Decode(c.Ready().Send[0].Body, &p); err != nil || p.Provisional != want {
 			t.Errorf("transaction %d: provisional %v, %v", token+2, p.Provisional, err)

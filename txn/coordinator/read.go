@@ -12,102 +12,58 @@ import (
 // transaction. It is complete when all shards have answered.
 type read struct {
 	token    uint64
-	values   []txn.Value     // of a read
-	versions []txn.Timestamp // of the values, or nil
-	pages    []txn.ScanReply // of a scan
-	round    *Watched        // of a watch
-	turn     *openTurn       // of a request for one
-	requests []*request      // unanswered, in the order in which they were sent
-	// consistent and span are those of the [Completion], for the answers so far.
-	consistent bool
-	span       fastpath.Span
-	// doubts is nil without [Coordinator.ConfirmLater].
-	doubts *fastpath.Doubts
-	doubt  fastpath.Doubt
-	// shared is for [Coordinator.ReadShared]. skipped and known are for its completion.
-	shared  bool
-	skipped uint64
-	known   wire.Op
-	// reserved is [Completion.Reserved].
-	reserved    bool
-	uncommitted []int // see [Completion.Uncommitted]
+	requests []*request // unanswered, in the order in which they were sent
+	round    *Watched   // of a watch
+	turn     *openTurn  // of a request for one
+	// shared and confirmLater are the same as in [txn.ReadOptions].
+	shared, confirmLater bool
+	// ReadResult has the answers so far.
+	ReadResult
 
 	// Most reads have one key.
 	oneValue   [1]txn.Value
 	oneRequest [1]*request
 }
 
-// Read reads keys from the leaders of their shards. A read within a transaction need not be
-// linearizable, because the commit validates it. A linearizable read of several shards is
-// linearizable at each of them, and as a whole if it is [Completion.Consistent].
-func (c *Coordinator) Read(now wire.Time, token uint64, keys [][]byte, linearizable bool) {
-	c.pool.readRequest = txn.ReadRequest{Linearizable: linearizable}
-	c.read(now, token, keys)
-}
-
-// ReadForUpdate is the first read of a transaction that may write the keys, and whose first attempt
-// began age ago. It waits for its turn if they are contended, see [txn.ReadRequest]. A read of
-// several shards does not, because two of them could wait for each other.
-func (c *Coordinator) ReadForUpdate(now wire.Time, token uint64, keys [][]byte, age wire.Duration) {
-	c.pool.readRequest = txn.ReadRequest{ForUpdate: true, Age: age}
-	c.read(now, token, keys)
-}
-
-// ReadAt reads keys as they were at a time. The result contains every transaction that committed up
-// to that time, and no later one. A transaction that was acknowledged before the call may be later,
-// because clocks differ. timeOfDay says that the time was read from a clock; see [txn.ReadRequest].
-func (c *Coordinator) ReadAt(now wire.Time, token uint64, keys [][]byte, time txn.Timestamp, timeOfDay bool) {
-	c.pool.readRequest = txn.ReadRequest{Time: time, TimeOfDay: timeOfDay}
-	c.read(now, token, keys)
-}
-
-// ReadVersions is any of the reads above, as q says, that also returns [Completion.Versions].
-func (c *Coordinator) ReadVersions(now wire.Time, token uint64, keys [][]byte, q *txn.ReadRequest) {
-	c.pool.readRequest = *q
-	c.pool.readRequest.Versions = true
-	c.read(now, token, keys)
-}
-
-func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
+// Read reads keys from the leaders of their shards.
+//
+// A linearizable read of several shards is linearizable at each of them, and as a whole if it is
+// [ReadResult.Consistent]. A read at a time shows every transaction that committed up to that time,
+// and no later one. A transaction that was acknowledged before the call may be later, because
+// clocks differ. A shared read has at most [txn.MaxSharedKeys] keys, all of one shard.
+func (c *Coordinator) Read(now wire.Time, token uint64, r txn.KeyRead) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(false).callers) {
 		return
 	}
-	rd := &read{token: token}
-	parts, body := c.splitKeys(keys), &c.pool.readRequest
+	parts := c.splitKeys(r.Keys)
 	if n := len(parts); n > 0 && parts[n-1].shard == nobody {
 		c.suspend(now, token, noOwner)
 		return
 	}
-	body.ForUpdate = body.ForUpdate && len(parts) == 1
-	body.Small = c.cfg.countsAsSmall(token)
-	rd.shared = body.Shared
+	body := &c.pool.keysRequest
+	*body = txn.KeysRequest{KeyRead: txn.KeyRead{ReadOptions: r.Effective()}}
+	body.ForUpdate = body.ForUpdate && len(parts) == 1 // reads of several shards could wait for each other
+	body.Small, body.Restore = c.cfg.countsAsSmall(token), c.restore
+	rd := newRead(token, &body.ReadOptions, len(r.Keys), len(parts))
 	if body.Time == 0 {
-		rd.span = fastpath.Span{From: 1, To: c.ticks.now}
-	}
-	rd.consistent, rd.values, rd.requests = body.Linearizable, rd.oneValue[:], rd.oneRequest[:0]
-	if len(keys) != 1 {
-		rd.values, rd.requests = make([]txn.Value, len(keys)), make([]*request, 0, len(parts))
-	}
-	if body.Versions {
-		rd.versions = make([]txn.Timestamp, len(keys))
+		rd.Span = fastpath.Span{From: 1, To: c.ticks.now}
 	}
 	for i := range parts {
 		part := &parts[i]
 		if body.Time > 0 && c.layout.Entry(part.shard).Changed >= int64(body.Time) {
-			if !c.askFormerOwners(now, rd, part, body) {
+			if !c.askFormerOwners(now, rd, part, &body.ReadOptions) {
 				return
 			}
 			continue
 		}
 		req := c.addRequest(rd, wire.KindRead, part.shard)
 		body.Nonce, body.Keys, body.Ownership = req.nonce, part.keys, req.version
-		body.Restore = c.restore
 		body.Asks = body.Time == 0 && c.asks(now, req, body.Linearizable, bytesOf(part.keys))
-		if len(keys) == 1 && c.cfg.CachedBytes != nil {
+		if len(r.Keys) == 1 && c.cfg.CachedBytes != nil {
 			req.shard.cache.prepare(c, req, body)
 		}
-		req.Body = txn.ReadRequestBody.Append(req.Body, body)
+		req.Body = txn.AppendRead(req.Body, body)
 		req.slots = append(req.slots, part.slots...)
 		if !rd.shared { // it waits for no lock
 			c.sendBeforeRead(now, req.shard, part.keys)
@@ -116,6 +72,19 @@ func (c *Coordinator) read(now wire.Time, token uint64, keys [][]byte) {
 	}
 	body.Keys = nil
 	c.sendRead(now, rd, ResultValues)
+}
+
+// newRead returns a read with room for the answers of some shards about some keys.
+func newRead(token uint64, how *txn.ReadOptions, keys, shards int) *read {
+	rd := &read{token: token, shared: how.Shared, confirmLater: how.ConfirmLater}
+	rd.Consistent, rd.Values, rd.requests = how.Linearizable, rd.oneValue[:], rd.oneRequest[:0]
+	if keys != 1 {
+		rd.Values, rd.requests = make([]txn.Value, keys), make([]*request, 0, shards)
+	}
+	if how.Versions {
+		rd.Versions = make([]txn.Timestamp, keys)
+	}
+	return rd
 }
 
 func bytesOf(keys [][]byte) (n int) {
@@ -167,7 +136,7 @@ func (c *Coordinator) sendRead(now wire.Time, rd *read, empty Result) {
 		}
 	}
 	if len(rd.requests) == 0 {
-		c.completeRead(rd, Completion{Result: empty, Values: rd.values, Pages: rd.pages})
+		c.completeRead(rd, Completion{Result: empty, ReadResult: ReadResult{Values: rd.Values, Pages: rd.Pages}})
 		return
 	}
 	c.operations[rd.token] = operation{read: rd}
@@ -196,11 +165,7 @@ func (c *Coordinator) endRead(rd *read, done Completion) {
 
 // completeRead completes a read that has no unanswered request.
 func (c *Coordinator) completeRead(rd *read, done Completion) {
-	done.Token, done.Watch, done.Skipped, done.Known = rd.token, rd.round, rd.skipped, rd.known
-	done.Reserved = rd.reserved
-	done.Doubt = rd.doubt
-	done.Uncommitted = rd.uncommitted
-	done.Versions = rd.versions
+	done.Token, done.Watch = rd.token, rd.round
 	if rd.round != nil {
 		c.watching--
 	}
@@ -227,7 +192,7 @@ func (c *Coordinator) answered(now wire.Time, req *request, from Target, result 
 		rd.requests = slices.Delete(rd.requests, i, i+1)
 	}
 	if len(rd.requests) == 0 {
-		c.completeRead(rd, Completion{Result: result, Values: rd.values, Consistent: rd.consistent, Span: rd.span, Pages: rd.pages, Cause: cause})
+		c.completeRead(rd, Completion{Result: result, ReadResult: rd.ReadResult, Cause: cause})
 	}
 }
 
@@ -271,21 +236,21 @@ func (c *Coordinator) onValues(now wire.Time, from Target, body []byte) {
 // takeValues gives a read the values of an answer that it has accepted.
 func (req *request) takeValues(now wire.Time, c *Coordinator, from Target, r *txn.ReadReply, confirmed bool) {
 	for i, slot := range req.slots {
-		v := &req.read.values[slot]
+		v := &req.read.Values[slot]
 		*v = r.Values[i]
 		if r.Uncommitted&(1<<i) != 0 {
-			req.read.uncommitted = append(req.read.uncommitted, slot)
+			req.read.Uncommitted = append(req.read.Uncommitted, slot)
 		}
-		if req.read.versions != nil && i < len(r.Versions) {
-			req.read.versions[slot] = txn.Timestamp(r.Versions[i])
+		if req.read.Versions != nil && i < len(r.Versions) {
+			req.read.Versions[slot] = txn.Timestamp(r.Versions[i])
 		}
 		if v.Value != nil { // it is part of the datagram, which is reused
 			v.Value = append(make([]byte, 0, len(v.Value)), v.Value...)
 		}
 	}
 	g := req.shard
-	if several := len(req.slots) < len(req.read.values); several && !unchangedSince(req.known, r) {
-		req.read.consistent = false
+	if several := len(req.slots) < len(req.read.Values); several && !unchangedSince(req.known, r) {
+		req.read.Consistent = false
 	}
 	if req.read.shared {
 		req.read.sharedValues(req.known, r)
@@ -293,7 +258,7 @@ func (req *request) takeValues(now wire.Time, c *Coordinator, from Target, r *tx
 	if req.part != nil {
 		req.onTurn(now, r)
 	}
-	req.read.reserved = r.Granted
+	req.read.Reserved = r.Granted
 	c.ticks.learn(req.read, g, confirmed, r.Applied, r.Changed)
 	c.answered(now, req, from, ResultValues)
 }
@@ -321,7 +286,7 @@ func (c *Coordinator) onValidated(now wire.Time, from Target, body []byte) {
 	}
 	if !r.Valid {
 		req.Answered(now, from.Replica)
-		c.endRead(req.read, Completion{Result: ResultConflict, Key: r.Key, Shard: from.Shard})
+		c.endRead(req.read, Completion{Result: ResultConflict, Shard: from.Shard, CommitResult: CommitResult{Key: r.Key}})
 		return
 	}
 	c.answered(now, req, from, ResultCommitted)

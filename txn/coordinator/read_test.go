@@ -15,7 +15,7 @@ func beginRead(t *testing.T, c *Coordinator, linearizable bool, keys ...string) 
 		raw = append(raw, []byte(key))
 	}
 	first := c.nonce + 1
-	c.Read(0, first, raw, linearizable)
+	c.Read(0, first, txn.KeyRead{Keys: raw, ReadOptions: txn.ReadOptions{Linearizable: linearizable}})
 	return func(applied, changed wire.Op) bool {
 		for g := range keys {
 			r := txn.ReadReply{Nonce: first + uint64(g), Values: make([]txn.Value, 1), Applied: applied, Changed: changed}
@@ -69,7 +69,7 @@ func TestOnlyReadsOfOneShardTakeTurns(t *testing.T) {
 	var raw [][]byte
 	for i, key := range keys {
 		raw = append(raw, []byte(key))
-		c.ReadForUpdate(0, uint64(i), raw, wire.Second)
+		c.Read(0, uint64(i), txn.KeyRead{Keys: raw, ReadOptions: txn.ReadOptions{ForUpdate: true, Age: wire.Second}})
 		var r txn.ReadRequest
 		if err := txn.ReadRequestBody.Decode(c.Ready().Send[0].Body, &r); err != nil || r.ForUpdate != (i == 0) || r.Age != wire.Second {
 			t.Errorf("%d shards: %+v, %v", len(raw), r, err)

@@ -13,7 +13,7 @@ import (
 // shard that has voted hears too little or too much meanwhile, or anything afterwards.
 func seemsSilent(t *testing.T) string {
 	c, keys := early(t)
-	c.Commit(0, 1, putWork(keys...))
+	c.Commit(0, 1, Commit{Work: putWork(keys...)})
 	c.Ready()
 	voteOf(c, 0, false)
 	var now, heard wire.Time

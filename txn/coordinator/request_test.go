@@ -21,7 +21,7 @@ func TestARepeatedRefusalCountsOnce(t *testing.T) {
 // session has expired. runsTwice returns what the coordinator did wrong, or "".
 func runsTwice(c *Coordinator) string {
 	c.Ready()
-	c.Commit(0, 1, putWork("k"))
+	c.Commit(0, 1, Commit{Work: putWork("k")})
 	var s txn.Submit
 	if r := c.Ready(); len(r.Send) != 1 || txn.SubmitBody.Decode(r.Send[0].Body, &s) != nil {
 		return fmt.Sprintf("not submitted: %+v", r)

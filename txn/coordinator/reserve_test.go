@@ -19,24 +19,24 @@ func TestDeletesPassTheClientsOwnLimits(t *testing.T) {
 			if !c.HasRoom(0, ClassWrite) {
 				t.Errorf("%s: no room for write %d", name, token)
 			}
-			c.Commit(0, token, putWork("k"))
+			c.Commit(0, token, Commit{Work: putWork("k")})
 		}
 		c.Ready()
 		if c.HasRoom(0, ClassWrite) || !c.HasRoom(0, ClassDelete) {
 			t.Errorf("%s: there must be room for deletes, and not for writes", name)
 		}
-		c.Commit(0, token, putWork("k"))
+		c.Commit(0, token, Commit{Work: putWork("k")})
 		wantDone(t, c, token, ResultOverloaded)
 		for range reserve {
 			token++
-			c.Commit(0, token, deleteWork("k"))
+			c.Commit(0, token, Commit{Work: deleteWork("k")})
 		}
 		if r := c.Ready(); len(r.Done) != 0 || len(r.Send) != reserve {
 			t.Errorf("%s: %d deletes were sent, %+v", name, len(r.Send), r.Done)
 		}
-		c.Commit(0, token+1, deleteWork("k"))
+		c.Commit(0, token+1, Commit{Work: deleteWork("k")})
 		wantDone(t, c, token+1, ResultOverloaded)
-		c.Commit(0, token+2, txn.Work{Reads: []txn.Read{{Key: []byte("k")}}, Writes: []txn.Write{{Key: []byte("k"), Value: []byte("v")}}})
+		c.Commit(0, token+2, Commit{Work: txn.Work{Reads: []txn.Read{{Key: []byte("k")}}, Writes: []txn.Write{{Key: []byte("k"), Value: []byte("v")}}}})
 		wantDone(t, c, token+2, ResultOverloaded)
 	}
 }

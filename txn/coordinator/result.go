@@ -76,56 +76,72 @@ func (r Result) String() string {
 
 // Completion is the end of an operation.
 type Completion struct {
-	Token uint64
-	// ID identifies the transaction, if it was sent. Reads and read-only transactions have none.
-	ID     txn.ID
+	Token  uint64
 	Result Result
-	// Values is the result of a read, one per key, in the order of the keys. The list is reused
-	// after the next call of Ready.
+	// ID identifies the transaction, if it was sent. Reads and read-only transactions have none.
+	ID txn.ID
+	// Shard is where the operation has failed, if that is known.
+	Shard wire.ShardID
+	// Cause is the last obstacle that the operation met, whatever its result.
+	Cause Cause
+	// Outage means that nothing was applied because Shard does not serve. The same work can be sent
+	// again when [Coordinator.Down] allows it.
+	Outage bool
+	// AnswerBytes is the size of an answer for which a leader had no room, with [ResultOverloaded].
+	AnswerBytes int
+
+	ReadResult
+	CommitResult
+	// Watch is nil for most operations.
+	Watch *Watched
+}
+
+// ReadResult is what a read or a scan has found. It is set only with [ResultValues].
+type ReadResult struct {
+	// Values has one value for each key, in the order of the keys. The list is reused after the
+	// next call of Ready.
 	Values []txn.Value
 	// Uncommitted has the indices of the Values that are only announced, and may never be
 	// committed. Only reads in a pipelined turn get those.
 	Uncommitted []int
-	// Versions are those of the Values, after [Coordinator.ReadVersions]. One is 0 if the key is
-	// absent, if its value is uncommitted, or if the server is too old.
+	// Versions are those of the Values, if the read has asked for them. One is 0 if the key is
+	// absent, or if its value is uncommitted.
 	Versions []txn.Timestamp
-	// AnswerBytes is the size of an answer for which a leader had no room, with [ResultOverloaded].
-	AnswerBytes int
+	// Pages is the result of a scan, in the order of the requested pages.
+	Pages []txn.ScanReply
+
 	// Consistent means that all Values or Pages were current at one instant during a linearizable
-	// read. A transaction that does nothing else needs no validation.
+	// read. A transaction that does nothing else needs no validation. For a shared read it means
+	// that no value has changed since the read began.
 	Consistent bool
 	// Span says when the Values or Pages were current. A transaction that only reads needs no
 	// validation if its spans have an instant in common.
 	Span fastpath.Span
-	// Doubt is zero without [Coordinator.ConfirmLater].
+	// Doubt is set after a read with ConfirmLater. Consistent and Span hold only if [Config.Doubts]
+	// confirms it.
 	Doubt fastpath.Doubt
-	// Skipped and Known are for [Coordinator.ReadShared]. Skipped has the bit 1<<i if value i is
-	// missing. A version of the op Known or an earlier one was current when the read began.
+	// Reserved means that other reads for update wait for this transaction to commit or validate.
+	Reserved bool
+
+	// Skipped and Known are for a shared read. Skipped has the bit 1<<i if value i is missing. A
+	// version of the op Known or an earlier one was current when the read began.
 	Skipped uint64
 	Known   wire.Op
+}
+
+// CommitResult has the details of a transaction's outcome.
+type CommitResult struct {
+	// Time is the commit timestamp.
+	Time txn.Timestamp
+	// Sums are the results of the additions: by shard, and then in the order of the writes.
+	Sums []int64
 	// Part is the number of the caller's part in a merged transaction. Its owner sets it.
 	Part int
-	// Pages is the result of a scan, in the order of the requested pages.
-	Pages []txn.ScanReply
-	// Key and Shard say where a conflict was found, if that is known, or which operation failed.
+	// Key is where a conflict was found, if that is known, or where an operation has failed.
 	Key     []byte
-	Shard   wire.ShardID
 	Failure txn.Failure
 	// Blocked is the same as in [txn.TxnReply].
 	Blocked bool
-	// Outage means that nothing was applied because Shard does not serve. The same work can be sent
-	// again when [Coordinator.Down] allows it.
-	Outage bool
-	// Reserved: other reads for update wait for this transaction to commit or validate.
-	Reserved bool
-	// Sums are the results of the additions: by shard, and then in the order of the writes.
-	Sums []int64
-	// Time is the commit timestamp.
-	Time txn.Timestamp
-	// Watch is nil for most operations.
-	Watch *Watched
-	// Cause is the last obstacle that the operation met, whatever its result.
-	Cause Cause
 }
 
 // Ignored is the reason why the coordinator ignored a message.

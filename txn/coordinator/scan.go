@@ -18,19 +18,27 @@ type Page struct {
 	txn.ScanRequest
 }
 
+// Scan is a request for pages.
+type Scan struct {
+	Pages []Page
+	// ConfirmLater and Turn are the same as in [txn.ReadOptions].
+	ConfirmLater bool
+	Turn         uint64
+}
+
 // Scan requests pages, at most one from each shard. The completion contains them in the same order.
 // All shards hold keys of every range. So the caller asks all of them, merges the pages, and
 // requests the next page of a shard when it has reached the end of the last one.
 //
-// If all pages are linearizable, the completion may be [Completion.Consistent]. A transaction that
+// If all pages are linearizable, the completion may be [ReadResult.Consistent]. A transaction that
 // reads nothing but these pages then needs no validation, see pageIsCurrent.
-func (c *Coordinator) Scan(now wire.Time, token uint64, pages []Page) {
+func (c *Coordinator) Scan(now wire.Time, token uint64, s Scan) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(false).callers) {
 		return
 	}
-	rd := &read{token: token, consistent: true, span: fastpath.Span{From: 1, To: c.ticks.now}}
-	rd.pages = make([]txn.ScanReply, len(pages))
+	rd, pages := &read{token: token, confirmLater: s.ConfirmLater}, s.Pages
+	rd.ReadResult = ReadResult{Pages: make([]txn.ScanReply, len(pages)), Consistent: true, Span: fastpath.Span{From: 1, To: c.ticks.now}}
 	for i := range pages {
 		req := c.addRequest(rd, wire.KindScan, pages[i].Shard)
 		if pages[i].Copy {
@@ -40,12 +48,12 @@ func (c *Coordinator) Scan(now wire.Time, token uint64, pages []Page) {
 		body.Nonce, body.Ownership, body.Asks = req.nonce, req.version, false
 		body.Small, body.Restore = c.cfg.countsAsSmall(token), c.restore
 		if body.Time != 0 || body.Copy {
-			rd.span = fastpath.Span{}
+			rd.Span = fastpath.Span{}
 		} else {
 			body.Asks = c.asks(now, req, body.Linearizable, len(body.Start)+len(body.End)+len(body.Equal))
 		}
 		req.Body = txn.ScanRequestBody.Append(req.Body, &body)
-		rd.consistent = rd.consistent && body.Linearizable // callers rely on it only for a first read
+		rd.Consistent = rd.Consistent && body.Linearizable // callers rely on it only for a first read
 		req.slots = append(req.slots, i)
 	}
 	c.sendRead(now, rd, ResultValues)
@@ -66,12 +74,12 @@ func (c *Coordinator) onPage(now wire.Time, from Target, body []byte) {
 		return
 	}
 	rd := req.read
-	if rd.pages == nil {
+	if rd.Pages == nil {
 		c.onFormerValue(now, from, req, &r)
 		return
 	}
-	rd.pages[req.slots[0]] = r
-	rd.consistent = rd.consistent && pageIsCurrent(&r, req.known, len(rd.pages) == 1)
+	rd.Pages[req.slots[0]] = r
+	rd.Consistent = rd.Consistent && pageIsCurrent(&r, req.known, len(rd.Pages) == 1)
 	if g := c.shard(from.Shard); req.Shard == g.route { // a copy may still await a rollback
 		c.ticks.learn(rd, g, confirmed && r.Linearizable, r.At.Op, r.Changed)
 	}

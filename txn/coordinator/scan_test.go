@@ -15,7 +15,7 @@ func beginScan(t *testing.T, c *Coordinator, shards int, r txn.ScanRequest) func
 		pages = append(pages, Page{Shard: wire.ShardID(g), ScanRequest: r})
 	}
 	first := c.nonce + 1
-	c.Scan(0, first, pages)
+	c.Scan(0, first, Scan{Pages: pages})
 	return func(replies ...txn.ScanReply) bool {
 		for g := range replies {
 			replies[g].Nonce = first + uint64(g)

@@ -75,9 +75,9 @@ func number(t *testing.T, text string) uint64 {
 func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 	switch d.Cmd {
 	case "read":
-		s.c.Read(s.now, s.token(t, d), s.keyList(t, d), d.HasArg("linearizable"))
+		s.c.Read(s.now, s.token(t, d), txn.KeyRead{Keys: s.keyList(t, d), ReadOptions: txn.ReadOptions{Linearizable: d.HasArg("linearizable")}})
 	case "commit":
-		s.c.Commit(s.now, s.token(t, d), s.work(t, d))
+		s.c.Commit(s.now, s.token(t, d), Commit{Work: s.work(t, d)})
 	case "cancel":
 		s.c.Cancel(s.now, s.token(t, d))
 	case "outcome":

@@ -15,7 +15,7 @@ import (
 func TestAShownSecretIsGoodForOneOutcome(t *testing.T) {
 	b := newBenchCluster()
 	keys := keysOf(topology.NewMap(4))
-	b.c.Commit(0, 1, putWork(string(keys[0]), string(keys[1])))
+	b.c.Commit(0, 1, Commit{Work: putWork(string(keys[0]), string(keys[1]))})
 	b.token = 1
 	var commits []Outgoing
 	for len(commits) == 0 {

@@ -41,7 +41,7 @@ func TestCoordinatorEndsItsSessions(t *testing.T) {
 	if r = c.Ready(); len(r.Send) != 0 {
 		t.Errorf("ended twice: %+v", r.Send)
 	}
-	c.Commit(due, 5, putWork("k"))
+	c.Commit(due, 5, Commit{Work: putWork("k")})
 	if r = c.Ready(); len(r.Send) != 1 || r.Send[0].Kind != wire.KindOpenSession {
 		t.Errorf("a later transaction does not open a session: %+v", r.Send)
 	}
@@ -49,7 +49,7 @@ func TestCoordinatorEndsItsSessions(t *testing.T) {
 
 func TestASessionWithATransactionIsNotEnded(t *testing.T) {
 	c := single(t, func(*Config) {})
-	c.Commit(0, 1, putWork("k"))
+	c.Commit(0, 1, Commit{Work: putWork("k")})
 	c.Ready()
 	c.End(0)
 	if r := c.Ready(); len(r.Send) != 0 || c.Ending() != 0 {
@@ -60,7 +60,7 @@ func TestASessionWithATransactionIsNotEnded(t *testing.T) {
 // The client is closed while a session is being opened, with two requests, for a cancelled write.
 func TestASessionIsEndedWhenItIsOpen(t *testing.T) {
 	c := New(testConfig(1))
-	c.Commit(0, 1, putWork("k"))
+	c.Commit(0, 1, Commit{Work: putWork("k")})
 	c.Ready()
 	due, _ := c.NextDeadline()
 	c.Tick(due)
@@ -82,8 +82,8 @@ func TestASessionIsEndedWhenItIsOpen(t *testing.T) {
 // risen.
 func TestNoTransactionGoesToAShardBelowTheFloor(t *testing.T) {
 	c := New(testConfig(1))
-	c.Commit(0, 1, addWork("k"))
-	c.Commit(0, 2, addWork("k"))
+	c.Commit(0, 1, Commit{Work: addWork("k")})
+	c.Commit(0, 2, Commit{Work: addWork("k")})
 	to := c.Ready().Send[0].To
 	answer := func(now wire.Time, level wire.Level) []wire.Kind {
 		c.Step(now, to, wire.KindSessionReply, enc(&txn.SessionReply{Level: level, Client: 0xc, First: 1, Session: 1}))

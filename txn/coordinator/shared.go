@@ -9,21 +9,12 @@ import (
 
 // These functions are for an owner that lets its callers share requests.
 
-// ReadShared is [Coordinator.Read] for at most [txn.MaxSharedKeys] keys of one shard, which belong
-// to several callers. The leader may skip keys, see [Completion.Skipped].
-//
-// [Completion.Consistent] means here that no value has changed since the read began.
-func (c *Coordinator) ReadShared(now wire.Time, token uint64, keys [][]byte, linearizable bool) {
-	c.pool.readRequest = txn.ReadRequest{Linearizable: linearizable, Shared: true}
-	c.read(now, token, keys)
-}
-
 // sharedValues records what the answer to a shared read says about its values.
 func (rd *read) sharedValues(known wire.Op, r *txn.ReadReply) {
-	rd.skipped = r.Skipped
-	rd.consistent = rd.consistent && unchangedSince(known, r)
+	rd.Skipped = r.Skipped
+	rd.Consistent = rd.Consistent && unchangedSince(known, r)
 	if r.Applied != 0 && r.Applied.Generation() == known.Generation() {
-		rd.known = known
+		rd.Known = known
 	}
 }
 

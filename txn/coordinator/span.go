@@ -5,7 +5,7 @@ import (
 	"github.com/anodekv/anode/txn/fastpath"
 )
 
-// ticks is the logical time of the client, for [Completion.Span].
+// ticks is the logical time of the client, for [ReadResult.Span].
 type ticks struct {
 	now      fastpath.Tick
 	layoutAt fastpath.Tick // of the last change of the layout
@@ -20,9 +20,9 @@ func (t *ticks) learn(rd *read, g *shard, confirmed bool, applied, changed wire.
 		g.heard.Add(applied, t.now)
 	}
 	if !confirmed || applied == 0 || applied.Generation() != g.applied.Generation() {
-		rd.span = fastpath.Span{}
-	} else if rd.span.From != 0 {
-		rd.span.From = max(rd.span.From, t.since(g, changed))
+		rd.Span = fastpath.Span{}
+	} else if rd.Span.From != 0 {
+		rd.Span.From = max(rd.Span.From, t.since(g, changed))
 	}
 }
 
@@ -35,7 +35,7 @@ func (t *ticks) since(g *shard, changed wire.Op) fastpath.Tick {
 	return t.now + 1
 }
 
-// SpanOf is [Completion.Span] for one value of a shared read at a shard.
+// SpanOf is [ReadResult.Span] for one value of a shared read at a shard.
 func (c *Coordinator) SpanOf(done *Completion, g wire.ShardID, value int) fastpath.Span {
 	span, v := done.Span, &done.Values[value]
 	if span.From != 0 && v.Found {

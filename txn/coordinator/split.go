@@ -96,45 +96,13 @@ func (c *Coordinator) splitKeys(keys [][]byte) []keyPart {
 // splitScanned returns the parts of a transaction in ascending order of shard.
 func (c *Coordinator) splitScanned(work *txn.Work, scanned []Part) []Part {
 	parts := c.split(work)
+	if len(scanned) == 0 {
+		return parts
+	}
 	for _, s := range scanned {
 		w := workFor(&parts, s.Shard)
 		w.Ranges = append(w.Ranges, s.Work.Ranges...)
 	}
 	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Shard, b.Shard) })
 	return parts
-}
-
-// Participants returns how many shards own the keys of the work.
-func (c *Coordinator) Participants(work *txn.Work) (n int) {
-	var seen [4]uint64 // more shards share bits, and are counted too low
-	count := func(key []byte) {
-		g := c.owner(key)
-		if word, bit := &seen[g/64%4], uint64(1)<<(g%64); *word&bit == 0 {
-			*word |= bit
-			n++
-		}
-	}
-	for i := range work.Reads {
-		count(work.Reads[i].Key)
-	}
-	for i := range work.Writes {
-		count(work.Writes[i].Key)
-	}
-	return n
-}
-
-// Stuck returns the longest [route.Shard.Stuck] of the shards that own the keys of the work.
-func (c *Coordinator) Stuck(now wire.Time, work *txn.Work) (longest wire.Duration) {
-	add := func(key []byte) {
-		if g := c.shards[c.owner(key)]; g != nil {
-			longest = max(longest, g.route.Stuck(now))
-		}
-	}
-	for i := range work.Reads {
-		add(work.Reads[i].Key)
-	}
-	for i := range work.Writes {
-		add(work.Writes[i].Key)
-	}
-	return longest
 }

@@ -11,8 +11,8 @@ import (
 func TestALockedTimestampIsNotStamped(t *testing.T) {
 	c, _ := early(t)
 	all := txn.Work{Ranges: []txn.Range{{}}}
-	c.LockedTimestamp(0, 1, []Part{{Work: all}})
-	c.LockedTimestamp(0, 2, []Part{{Work: all}, {Shard: 1, Work: all}})
+	c.Timestamp(0, 1, Timestamp{Locks: []Part{{Work: all}}})
+	c.Timestamp(0, 2, Timestamp{Locks: []Part{{Work: all}, {Shard: 1, Work: all}}})
 	var s txn.Submit
 	var p twopc.Prepare
 	sent := c.Ready().Send

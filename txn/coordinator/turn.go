@@ -72,7 +72,7 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 	t.tellEnd(c)
 	t.shards, t.length, t.asking = t.shards[:0], r.Length, &read{token: token, turn: t}
 	t.pipelined = len(r.Reads) > 0
-	t.asking.values = make([]txn.Value, len(r.Reads))
+	t.asking.Values = make([]txn.Value, len(r.Reads))
 	for i := range r.Parts {
 		p := &r.Parts[i]
 		if t.shards = append(t.shards, p.Shard); p.Granted && found {
@@ -88,12 +88,6 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 		})
 	}
 	c.sendRead(now, t.asking, ResultValues)
-}
-
-// ReadInTurn is [Coordinator.Read] in a pipelined turn. See [Completion.Uncommitted].
-func (c *Coordinator) ReadInTurn(now wire.Time, token uint64, keys [][]byte, rank uint64) {
-	c.pool.readRequest = txn.ReadRequest{Turn: rank}
-	c.read(now, token, keys)
 }
 
 // onTurn handles the answer of one shard.
@@ -181,18 +175,8 @@ func (c *Coordinator) tickTurns(now wire.Time) {
 	}
 }
 
-// CommitInTurn is [Coordinator.CommitScanned] or [Coordinator.CommitStamped] in the turn of a rank.
-func (c *Coordinator) CommitInTurn(now wire.Time, token uint64, work txn.Work, scanned []Part, stamped bool, rank uint64) {
-	c.commitParts(now, token, c.splitScanned(&work, scanned), stamped, rank)
-}
-
-// KeepVersions tells all replicas that this client still reads at a time, and that a transaction
-// of some age is open. Zero means none. Replicas remember that for some seconds.
-func (c *Coordinator) KeepVersions(time txn.Timestamp, age wire.Duration) {
-	c.KeepVersionsAt(func(wire.ShardID) bool { return true }, time, age)
-}
-
-// KeepVersionsAt is [Coordinator.KeepVersions] for the replicas of some shards.
+// KeepVersionsAt tells all replicas of some shards that this client still reads at a time, and that
+// a transaction of some age is open. Zero means none. Replicas remember that for some seconds.
 func (c *Coordinator) KeepVersionsAt(wanted func(wire.ShardID) bool, time txn.Timestamp, age wire.Duration) {
 	body := txn.AppendRead(nil, txn.KeepVersions{Since: time, Age: age})
 	for g := range wire.ShardID(c.layout.Shards()) {

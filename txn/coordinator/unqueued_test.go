@@ -18,7 +18,7 @@ func TestOnlyQueuesEndFastDecisionsAndNoNearerShard(t *testing.T) {
 			if i%4 == 0 {
 				g, took = 0, short
 			}
-			c.Commit(now, 1+i, putWork(keys[g]))
+			c.Commit(now, 1+i, Commit{Work: putWork(keys[g])})
 			seq := c.nextSeq - 1
 			if c.unfinished[seq].participants[0].tally != nil {
 				proposed++
@@ -57,7 +57,7 @@ func TestTheLeaderTellsQueuesFromDistance(t *testing.T) {
 		c, keys := early(t)
 		for i := range uint64(20) {
 			now := wire.Time(i) * wire.Time(took)
-			c.Commit(now, 1+i, putWork(keys[0]))
+			c.Commit(now, 1+i, Commit{Work: putWork(keys[0])})
 			reply := txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: c.nextSeq - 1}, Status: txn.StatusCommitted, Early: true, Saves: saves}
 			c.unfinished[reply.ID.Seq].took = took / 2 // as if it was decided on the fast path
 			c.Step(now.Add(took), Target{}, wire.KindTxnReply, enc(&reply))
@@ -72,7 +72,7 @@ func TestProposalsThatGainNothingBecomeRare(t *testing.T) {
 	c, keys := early(t)
 	for i := range uint64(100) {
 		now := wire.Time(i) * wire.Time(wire.Millisecond)
-		c.Commit(now, 1+i, putWork(keys[0]))
+		c.Commit(now, 1+i, Commit{Work: putWork(keys[0])})
 		reply := txn.TxnReply{ID: txn.ID{Client: 0xc, Seq: c.nextSeq - 1}, Status: txn.StatusCommitted, Early: true, Saves: wire.Millisecond / 2}
 		c.Step(now.Add(wire.Millisecond), Target{}, wire.KindTxnReply, enc(&reply))
 	}

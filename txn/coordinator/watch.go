@@ -12,7 +12,7 @@ import (
 type Watched struct {
 	// Replies are the result of a round of a watch.
 	Replies []watch.Reply
-	// Shards are the participants of [Coordinator.CommitTimestamp] or [Coordinator.CommitStamped].
+	// Shards are the participants of a [Timestamp], or of a [Commit] that is stamped.
 	Shards []watch.Shard
 	idle   bool // the requests need no timestamp to be resolved
 }

@@ -12,7 +12,7 @@ import (
 // An early reply has no time.
 func TestStampedCommitIsNotDecidedOnFastPath(t *testing.T) {
 	c, keys := early(t)
-	c.CommitStamped(0, 1, putWork(keys...), nil)
+	c.Commit(0, 1, Commit{Work: putWork(keys...), Stamped: true})
 	if r := c.Ready(); !slices.Equal(sentKinds(&r), []wire.Kind{wire.KindPrepare, wire.KindPrepare}) {
 		t.Errorf("sent %v", sentKinds(&r))
 	}
@@ -25,7 +25,7 @@ func TestWaitingWatchDisturbsNothing(t *testing.T) {
 	if due, _ := c.NextDeadline(); due <= wire.Time(txn.WatchWait) {
 		t.Errorf("the requests are repeated at %d", due)
 	}
-	c.CommitStamped(0, 2, putWork(keys...), nil)
+	c.Commit(0, 2, Commit{Work: putWork(keys...), Stamped: true})
 	c.Ready()
 	answerAll(c, 4, txn.StatusYes)
 	if r := c.Ready(); !slices.Equal(sentKinds(&r), []wire.Kind{wire.KindCommit, wire.KindCommit}) {

@@ -119,7 +119,7 @@ func (s *story) write(party int, name string, shards ...int) uint64 {
 	for _, g := range shards {
 		keys = append(keys, string(s.key(name, g)))
 	}
-	return s.call(party, func(c *Coordinator, token uint64) { c.Commit(s.now, token, putWork(keys...)) })
+	return s.call(party, func(c *Coordinator, token uint64) { c.Commit(s.now, token, Commit{Work: putWork(keys...)}) })
 }
 
 // begin sends the transaction.
@@ -138,7 +138,9 @@ func (s *story) heat(shard int) {
 
 // await lets another client read the transaction's key at a shard.
 func (s *story) await(shard int) uint64 {
-	return s.call(outsider, func(c *Coordinator, token uint64) { c.Read(s.now, token, [][]byte{s.key("k", shard)}, true) })
+	return s.call(outsider, func(c *Coordinator, token uint64) {
+		c.Read(s.now, token, txn.KeyRead{Keys: [][]byte{s.key("k", shard)}, ReadOptions: txn.ReadOptions{Linearizable: true}})
+	})
 }
 
 // leave ends the context of the transaction's caller, who then asks for the outcome.

@@ -299,9 +299,11 @@ var promptWithdrawals = []withdrawScenario{
 		s.await(shardA)
 		s.pass(soon)
 		s.call(owner, func(c *Coordinator, token uint64) {
-			c.Commit(s.now, token, putWork(string(s.key("next", shardA)), string(s.key("next", shardB)), string(s.key("k", shardC))))
+			c.Commit(s.now, token, Commit{Work: putWork(string(s.key("next", shardA)), string(s.key("next", shardB)), string(s.key("k", shardC)))})
 		})
-		s.call(outsider, func(c *Coordinator, token uint64) { c.Read(s.now, token, [][]byte{s.key("next", shardA)}, true) })
+		s.call(outsider, func(c *Coordinator, token uint64) {
+			c.Read(s.now, token, txn.KeyRead{Keys: [][]byte{s.key("next", shardA)}, ReadOptions: txn.ReadOptions{Linearizable: true}})
+		})
 		s.pass(soon)
 		s.want(s.clients[owner].Stats().Withdrawn == 2, "it is not withdrawn")
 	}},
@@ -372,7 +374,9 @@ var promptWithdrawals = []withdrawScenario{
 		asked := s.call(owner, func(c *Coordinator, token uint64) { c.TakeTurn(s.now, token, &request) })
 		for i := range 30 {
 			s.pass(10 * wire.Millisecond)
-			s.call(owner, func(c *Coordinator, token uint64) { c.Read(s.now, token, [][]byte{s.key("other", shardB)}, true) })
+			s.call(owner, func(c *Coordinator, token uint64) {
+				c.Read(s.now, token, txn.KeyRead{Keys: [][]byte{s.key("other", shardB)}, ReadOptions: txn.ReadOptions{Linearizable: true}})
+			})
 			_, ended := s.done[asked]
 			s.want(i != 9 || !ended, "a short delay ends the turn")
 			s.want(i != 29 || ended, "the turn stays")
@@ -503,7 +507,9 @@ var promptWithdrawals = []withdrawScenario{
 		for s.sent = nil; !slices.ContainsFunc(s.sent, func(m message) bool { return m.from == shardB && m.kind == wire.KindTxnReply }); {
 			s.pass(wire.Millisecond)
 		}
-		s.call(owner, func(c *Coordinator, token uint64) { c.Read(s.now, token, [][]byte{s.key("free", shardB)}, true) })
+		s.call(owner, func(c *Coordinator, token uint64) {
+			c.Read(s.now, token, txn.KeyRead{Keys: [][]byte{s.key("free", shardB)}, ReadOptions: txn.ReadOptions{Linearizable: true}})
+		})
 		s.begin(shardA, shardB)
 		s.want(s.clients[owner].Stats().Last == 0, "the last Prepare is sent")
 	}},
@@ -543,7 +549,9 @@ var promptWithdrawals = []withdrawScenario{
 	}},
 	{"an old stall says nothing about the present", "stall-never-fades", func(s *story) {
 		s.delay(down(shardB))
-		read := func(c *Coordinator, token uint64) { c.Read(s.now, token, [][]byte{s.key("k", shardB)}, true) }
+		read := func(c *Coordinator, token uint64) {
+			c.Read(s.now, token, txn.KeyRead{Keys: [][]byte{s.key("k", shardB)}, ReadOptions: txn.ReadOptions{Linearizable: true}})
+		}
 		unanswered := s.call(owner, read)
 		s.pass(soon)
 		s.clients[owner].Cancel(s.now, unanswered)

@@ -32,24 +32,18 @@ const (
 	verdict // see [Conn.Confirmed]
 )
 
-// Call is one operation of one goroutine. Take it from [Conn.NewCall], and set the fields of its
+// Call is one operation of one goroutine. Take it from [Conn.NewCall], and fill the field of its
 // kind. It belongs to the connection during [Conn.Do], with all that it refers to.
 type Call struct {
-	How     ReadOptions        // of Read; ConfirmLater and During also of Scan
-	Keys    [][]byte           // of Read
-	Pages   []coordinator.Page // of Scan
-	Work    txn.Work           // of Commit
-	Scanned []coordinator.Part // of Commit: the ranges that the transaction has read
-	Stamped bool               // of Commit: the caller wants its stamp
-	Counter string             // of Commit: a contended key to which it adds, or ""
-	Turn    *turn.Request      // of Turn, or the one in which a Commit or a Timestamp is made
-	Round   []watch.Request    // of Watch
-	Users   *UsersCall         // of Users
-	Gate    *GateCall          // of Gate
-	Shards  []wire.ShardID     // of Timestamp
-	ID      txn.ID             // of Outcome
-	// InTurn means that the caller of a Turn has one already, so others may wait for it.
-	InTurn bool
+	Read      txn.KeyRead
+	Scan      coordinator.Scan
+	Commit    coordinator.Commit
+	Timestamp coordinator.Timestamp
+	Outcome   txn.ID
+	Watch     []watch.Request
+	Users     *UsersCall
+	Gate      *GateCall
+	Turn      TurnCall
 	// KeepsAlive means that the call renews a lock, or the like. It waits only behind such calls.
 	KeepsAlive bool
 	// Layout is the one in which the call was made. If any will do, it is nil until the start.
@@ -85,34 +79,11 @@ const (
 	returned              // its caller has the signal
 )
 
-// ReadOptions say which version of the keys to read.
-type ReadOptions struct {
-	Linearizable bool // the current one
-	// ConfirmLater means that the caller passes the Doubt of the result to [Conn.Confirmed], before
-	// it relies on Consistent or Span.
-	ConfirmLater bool
-	// ForUpdate and Age are those of [txn.ReadRequest].
-	ForUpdate bool
-	Age       wire.Duration
-	Alone     bool          // it shares no request, because it may wait for a lock
-	Turn      uint64        // the rank of a pipelined turn whose uncommitted values it takes, or 0
-	During    uint64        // the rank of the turn in which its transaction runs, or 0
-	At        txn.Timestamp // 0 is the present
-	// TimeOfDay means that At was read from a clock. Otherwise it is the time of a commit.
-	TimeOfDay bool
-	// Versions asks for the versions of the keys, too. Such a read shares no request.
-	Versions bool
-}
-
-// request returns the options as those of a request.
-func (how *ReadOptions) request() *txn.ReadRequest {
-	switch {
-	case how.At != 0:
-		return &txn.ReadRequest{Time: how.At, TimeOfDay: how.TimeOfDay}
-	case how.Turn != 0:
-		return &txn.ReadRequest{Turn: how.Turn}
-	}
-	return &txn.ReadRequest{Linearizable: how.Linearizable, ForUpdate: how.ForUpdate, Age: how.Age}
+// TurnCall is a request for a turn.
+type TurnCall struct {
+	*turn.Request
+	// Nested means that the caller has a turn already, so others may wait for it.
+	Nested bool
 }
 
 // UsersCall is a request for a page of user records, or with records to store.
@@ -142,8 +113,8 @@ func (k *Call) Key(key string) []byte {
 // Grow makes room for the bytes of some keys, and for some reads and writes.
 func (k *Call) Grow(keyBytes, reads, writes int) {
 	k.text = slices.Grow(k.text, keyBytes)
-	k.Work.Reads = slices.Grow(k.Work.Reads, reads)
-	k.Work.Writes = slices.Grow(k.Work.Writes, writes)
+	k.Commit.Work.Reads = slices.Grow(k.Commit.Work.Reads, reads)
+	k.Commit.Work.Writes = slices.Grow(k.Commit.Work.Writes, writes)
 }
 
 // Age returns the time since a call has started, or has begun to wait.

@@ -104,7 +104,7 @@ func Start(d *Discovery) *Conn {
 		needs: needs{readers: map[need]readers{}},
 	}
 	cachedBytes := func() int { return c.follower.cachedBytes(c.socket) }
-	c.coord = newCoordinator(d, &c.follower.known, c.proposalKeys, cachedBytes, &c.pending)
+	c.coord = newCoordinator(d, &c.follower.known, c.proposalKeys, cachedBytes, c)
 	c.admission = admission{coord: c.coord, lanes: map[laneID]*lane{}}
 	c.setLayout(0)
 	c.useLogin()
@@ -116,14 +116,14 @@ func Start(d *Discovery) *Conn {
 
 // newCoordinator returns a coordinator with a random client ID of 64 bits. The ID is new, so
 // sequence numbers can begin at 1. It takes the present members from known.
-func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() tapir.Keys, cachedBytes func() int, pending *serial.Table[Call]) *batch.Coordinator {
+func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() tapir.Keys, cachedBytes func() int, c *Conn) *batch.Coordinator {
 	e := d.Env()
 	build := batch.New
 	if conn, ok := d.Socket.(extra.Simulated); ok {
 		build = conn.NewCoordinator
 	}
 	_, cuts := d.Socket.(transport.GSOBatchFinder)
-	return build(batch.Config{DatagramBytes: cmp.Or(d.cfg.DatagramBytes, transport.LimitBytes), NoGSOBatches: !cuts, Config: coordinator.Config{
+	return build(batch.Config{DatagramBytes: cmp.Or(d.cfg.DatagramBytes, transport.LimitBytes), NoGSOBatches: !cuts, RankAt: c.rankAtKey, Config: coordinator.Config{
 		Client:     txn.ClientID(max(e.Random(), 1)), // 0 is not a valid ID
 		Credential: d.Base.Login().Ticket().Credential,
 		Map:        known.Layout().Bootstrap(),
@@ -134,7 +134,8 @@ func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() 
 		Secret:     env.Secret(e),
 		LogOnly:    func() bool { return tunneled(d.Socket) },
 
-		CountsAsSmall: func(token uint64) bool { return pending.Get(token).countsAsSmall() },
+		CountsAsSmall: func(token uint64) bool { return c.pending.Get(token).countsAsSmall() },
+		Doubts:        &c.doubts.Doubts,
 		ProposalKeys:  proposalKeys,
 		CachedBytes:   cachedBytes,
 		// A script or a one-shot tool may exit without Close.

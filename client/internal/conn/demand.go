@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/coordinator"
 	"github.com/anodekv/anode/txn/slots"
 )
@@ -67,12 +68,12 @@ func (k *Call) measure(l *slots.Layout) {
 	k.cost = 1 + bytes/unit
 	k.several = len(k.shards) > 1
 	k.purpose = k.findPurpose()
-	switch {
+	switch work := &k.Commit.Work; {
 	case bytes > largeBytes:
 		k.size = huge
 	case bytes > mediumBytes:
 		k.size = large
-	case len(k.shards) > narrowShards && len(k.Work.Writes) > 0 && len(k.Work.Reads)+len(k.Work.Writes) > narrowKeys:
+	case len(k.shards) > narrowShards && len(work.Writes) > 0 && len(work.Reads)+len(work.Writes) > narrowKeys:
 		k.size = wide
 		k.cost += len(k.shards) - 1
 	case bytes > smallBytes:
@@ -91,15 +92,15 @@ func (k *Call) countsAsSmall() bool {
 
 func (k *Call) findPurpose() purpose {
 	switch {
-	case k.kind == Watch && k.Round[0].Need == 0:
+	case k.kind == Watch && k.Watch[0].Need == 0:
 		return awaitsChanges
 	case k.KeepsAlive:
 		return keepsAlive
-	case k.kind == Turn && !k.InTurn:
+	case k.kind == Turn && !k.Turn.Nested:
 		return awaitsIteration
-	case k.Turn != nil, k.How.Alone, len(k.Work.Reads)+len(k.Scanned) > 0:
+	case k.kind == Turn, k.Read.Alone, k.Timestamp.Turn != 0, k.Commit.Turn != 0, len(k.Commit.Work.Reads)+len(k.Commit.Scanned) > 0:
 		return continues
-	case k.How.ForUpdate:
+	case k.Read.ForUpdate:
 		return beginsUpdate
 	case k.kind == Scan, k.kind == Watch:
 		return scans
@@ -109,30 +110,25 @@ func (k *Call) findPurpose() purpose {
 
 // findShards sets the shards of a call, and returns the size of its keys and values.
 func (k *Call) findShards(l *slots.Layout) (bytes int) {
-	k.shards = append(k.shards[:0], k.Shards...)
-	for _, key := range k.Keys {
-		bytes += k.addKey(l, key)
-	}
-	for i := range k.Work.Reads {
-		bytes += k.addKey(l, k.Work.Reads[i].Key)
-	}
-	for i := range k.Work.Writes {
-		w := &k.Work.Writes[i]
-		bytes += k.addKey(l, w.Key) + len(w.Value) + len(w.Old)
-	}
-	for i := range k.Scanned {
-		k.addShard(k.Scanned[i].Shard)
-		for _, r := range k.Scanned[i].Work.Ranges {
-			bytes += entryBytes + len(r.Start) + len(r.End)
-		}
-	}
-	for i := range k.Pages {
-		k.addShard(k.Pages[i].Shard)
-	}
-	for i := range k.Round {
-		k.addShard(k.Round[i].ID)
-	}
+	k.shards = k.shards[:0]
 	switch k.kind {
+	case Read:
+		for _, key := range k.Read.Keys {
+			bytes += k.addKey(l, key)
+		}
+	case Commit:
+		bytes = k.addWork(l, &k.Commit.Work) + k.addRanges(k.Commit.Scanned)
+	case Timestamp:
+		k.shards = append(k.shards, k.Timestamp.Shards...)
+		bytes = k.addRanges(k.Timestamp.Locks)
+	case Scan:
+		for i := range k.Scan.Pages {
+			k.addShard(k.Scan.Pages[i].Shard)
+		}
+	case Watch:
+		for i := range k.Watch {
+			k.addShard(k.Watch[i].ID)
+		}
 	case Turn:
 		for i := range k.Turn.Parts {
 			k.addShard(k.Turn.Parts[i].Shard)
@@ -141,6 +137,27 @@ func (k *Call) findShards(l *slots.Layout) (bytes int) {
 		k.addShard(k.Users.Shard)
 	case Gate:
 		k.addShard(k.Gate.Shard)
+	}
+	return bytes
+}
+
+func (d *demand) addWork(l *slots.Layout, work *txn.Work) (bytes int) {
+	for i := range work.Reads {
+		bytes += d.addKey(l, work.Reads[i].Key)
+	}
+	for i := range work.Writes {
+		w := &work.Writes[i]
+		bytes += d.addKey(l, w.Key) + len(w.Value) + len(w.Old)
+	}
+	return bytes
+}
+
+func (d *demand) addRanges(parts []coordinator.Part) (bytes int) {
+	for i := range parts {
+		d.addShard(parts[i].Shard)
+		for _, r := range parts[i].Work.Ranges {
+			bytes += entryBytes + len(r.Start) + len(r.End)
+		}
 	}
 	return bytes
 }

@@ -3,6 +3,7 @@ package conn
 import (
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/coordinator"
 )
 
 // The calls of operations are reused.
@@ -37,8 +38,8 @@ func newCall() *Call {
 	m.call = Call{
 		completed: make(chan struct{}, 1),
 		// Nil and empty lists are encoded differently, so a new call must equal a reused one.
-		Work:   txn.Work{Reads: []txn.Read{}, Writes: []txn.Write{}},
-		Keys:   m.keys[:0],
+		Commit: coordinator.Commit{Work: txn.Work{Reads: []txn.Read{}, Writes: []txn.Write{}}},
+		Read:   txn.KeyRead{Keys: m.keys[:0]},
 		text:   m.text[:0],
 		demand: demand{shards: m.shards[:0]},
 		place:  place{claims: m.claims[:0]},
@@ -48,16 +49,18 @@ func newCall() *Call {
 
 // Release takes back a call that is complete or was never submitted.
 func (c *Conn) Release(k *Call) {
-	if max(cap(k.Keys), cap(k.values), cap(k.Work.Reads), cap(k.Work.Writes)) > maxPooledKeys || cap(k.text) > maxPooledText {
+	keys, reads, writes := k.Read.Keys, k.Commit.Work.Reads, k.Commit.Work.Writes
+	if max(cap(keys), cap(k.values), cap(reads), cap(writes)) > maxPooledKeys || cap(k.text) > maxPooledText {
 		return
 	}
-	clear(k.Keys)
+	clear(keys)
 	clear(k.values)
-	clear(k.Work.Reads)
-	clear(k.Work.Writes)
+	clear(reads)
+	clear(writes)
 	*k = Call{
-		Keys: k.Keys[:0], values: k.values[:0], text: k.text[:0], completed: k.completed,
-		Work:   txn.Work{Reads: k.Work.Reads[:0], Writes: k.Work.Writes[:0]},
+		Read:   txn.KeyRead{Keys: keys[:0]},
+		Commit: coordinator.Commit{Work: txn.Work{Reads: reads[:0], Writes: writes[:0]}},
+		values: k.values[:0], text: k.text[:0], completed: k.completed,
 		demand: demand{shards: k.shards[:0]}, place: place{claims: k.claims[:0]},
 	}
 	c.calls.Put(k)

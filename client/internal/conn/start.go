@@ -44,10 +44,10 @@ func (c *Conn) begin(now wire.Time, k *Call) {
 
 // rank returns the rank of the turn in which a call is made, or 0.
 func (k *Call) rank() uint64 {
-	if k.Turn != nil {
+	if k.kind == Turn {
 		return k.Turn.Rank
 	}
-	return k.How.During
+	return cmp.Or(k.Read.Turn, k.Scan.Turn, k.Commit.Turn, k.Timestamp.Turn)
 }
 
 // classOf returns which limits of the coordinator apply to a call.
@@ -55,20 +55,20 @@ func (c *Conn) classOf(k *Call) coordinator.Class {
 	if k.kind == Timestamp {
 		return coordinator.ClassDelete
 	}
-	return c.coord.ClassOf(&k.Work, k.Scanned)
+	return c.coord.ClassOf(&k.Commit.Work, k.Commit.Scanned)
 }
 
 // sharable are the operations that can share requests.
 type sharable interface {
-	Read(now wire.Time, token uint64, keys [][]byte, linearizable bool)
-	ReadForUpdate(now wire.Time, token uint64, keys [][]byte, age wire.Duration)
-	Commit(now wire.Time, token uint64, work txn.Work)
+	Read(now wire.Time, token uint64, r txn.KeyRead)
+	Commit(now wire.Time, token uint64, m coordinator.Commit)
 }
 
-// coordinator returns the coordinator that lets a call wait for others of its turn, or the one
-// below, which sends it at once.
+// coordinator returns the coordinator that lets a call wait for the others of its iteration. If
+// there can be none, it returns the one below, which sends the call at once. A commit with a
+// counter waits for a turn in any case.
 func (k *Call) coordinator(sharing *batch.Coordinator) sharable {
-	if k.only || k.How.Alone && !k.How.ForUpdate {
+	if k.only && k.Commit.Counter == "" {
 		return sharing.Coordinator
 	}
 	return sharing
@@ -84,55 +84,27 @@ func (c *Conn) start(now wire.Time, k *Call) {
 	c.pending.Add(k.token, k)
 	switch k.kind {
 	case Read:
-		if how := k.How; how.Versions {
-			c.coord.ReadVersions(now, k.token, k.Keys, how.request())
-		} else if how.At != 0 {
-			c.coord.ReadAt(now, k.token, k.Keys, how.At, how.TimeOfDay)
-		} else if how.Turn != 0 {
-			c.coord.ReadInTurn(now, k.token, k.Keys, how.Turn)
-		} else if how.ForUpdate {
-			k.coordinator(c.coord).ReadForUpdate(now, k.token, k.Keys, how.Age)
-		} else {
-			k.coordinator(c.coord).Read(now, k.token, k.Keys, how.Linearizable)
-		}
+		k.coordinator(c.coord).Read(now, k.token, k.Read)
 	case Scan:
-		c.coord.Scan(now, k.token, k.Pages)
+		c.coord.Scan(now, k.token, k.Scan)
 	case Commit:
-		switch {
-		case k.Counter != "":
-			c.coord.CommitAtCounter(now, k.token, k.Work, k.Counter, c.rankAt(c.routing.Load().ShardOf(k.Counter), now))
-		case k.Turn != nil:
-			c.coord.CommitInTurn(now, k.token, k.Work, k.Scanned, k.Stamped, k.Turn.Rank)
-		case k.Stamped:
-			c.coord.CommitStamped(now, k.token, k.Work, k.Scanned)
-		case len(k.Scanned) > 0:
-			c.coord.CommitScanned(now, k.token, k.Work, k.Scanned)
-		default:
-			k.coordinator(c.coord).Commit(now, k.token, k.Work)
-		}
+		k.coordinator(c.coord).Commit(now, k.token, k.Commit)
 	case Watch:
-		c.coord.Watch(now, k.token, k.Round)
+		c.coord.Watch(now, k.token, k.Watch)
 	case Users:
 		k.Users.start(now, k.token, c.coord.Coordinator)
 	case Gate:
 		k.Gate.Wanted = coordinator.SetGate(now, c.coord.Coordinator, k.token, k.Gate.Shard, k.Gate.Restore, k.Gate.Closed, &k.Gate.After)
 	case Timestamp:
-		if k.Turn != nil {
-			c.coord.TimestampInTurn(now, k.token, k.Scanned, k.Turn.Rank)
-		} else {
-			c.coord.CommitTimestamp(now, k.token, k.Shards)
-		}
+		c.coord.Timestamp(now, k.token, k.Timestamp)
 	case Turn:
-		c.coord.TakeTurn(now, k.token, k.Turn)
+		c.coord.TakeTurn(now, k.token, k.Turn.Request)
 	case NextLayout:
 		c.coord.AwaitLayout(now, k.token)
 	case Outcome:
-		c.coord.Outcome(now, k.token, k.ID)
+		c.coord.Outcome(now, k.token, k.Outcome)
 	case verdict:
 		c.doubts.calls = append(c.doubts.calls, k)
-	}
-	if k.How.ConfirmLater {
-		c.coord.ConfirmLater(k.token, &c.doubts.Doubts)
 	}
 }
 

@@ -13,6 +13,10 @@ func (c *Conn) Rank(g wire.ShardID, began time.Time) uint64 {
 	return c.rankAt(g, wire.Time(began.Sub(c.epoch)))
 }
 
+func (c *Conn) rankAtKey(now wire.Time, key string) uint64 {
+	return c.rankAt(c.routing.Load().ShardOf(key), now)
+}
+
 // rankAt returns the rank of a transaction that began at a time of the loop: that time by the
 // clocks of a shard. The nanoseconds keep the ranks of one process apart, and those of different
 // ones by chance.
@@ -50,5 +54,5 @@ func (c *Conn) EndTurn(rank uint64) {
 func (k *Call) LastShard(c *Conn) (wire.ShardID, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.coord.LastShard(&k.Work)
+	return c.coord.LastShard(&k.Commit.Work)
 }
