@@ -69,11 +69,11 @@ func (s *scene) inATurn(lost int, fn func(before time.Time)) (more int) {
 
 // renewsAtOnce reports whether a renewal succeeds before the turn of inATurn can have ended. It
 // counts from a time before the turn, because a busy machine may delay each later step.
-func renewsAtOnce(ctx context.Context, p *place, before time.Time) bool {
+func renewsAtOnce(ctx context.Context, db *client.Client, p *place, before time.Time) bool {
 	deadline := before.Add(190 * time.Millisecond)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	return p.renewAt(ctx, time.Now()) == nil && time.Now().Before(deadline)
+	return db.Update(ctx, p.renew) == nil && time.Now().Before(deadline)
 }
 
 var storiesOfServices = []story{
@@ -258,7 +258,7 @@ var storiesOfServices = []story{
 		l := s.acquire(time.Hour)
 		for lost := 1; lost <= 2; lost++ {
 			s.eventually("both succeed", func() (renewed bool) {
-				more := s.inATurn(lost, func(before time.Time) { renewed = renewsAtOnce(s.ctx, l.place, before) })
+				more := s.inATurn(lost, func(before time.Time) { renewed = renewsAtOnce(s.ctx, s.db, l.place, before) })
 				return more == 0 && renewed
 			})
 		}
@@ -277,7 +277,7 @@ var storiesOfServices = []story{
 					err = s.db.Update(ctx, l.place.renew)
 					before = time.Now()
 				case 2:
-					renewed = renewsAtOnce(l.place.background, l.place, before)
+					renewed = renewsAtOnce(s.ctx, l.place.urgent, l.place, before)
 				}
 				return errors.Join(err, scan(ctx, tx), tx.Put(ctx, "result", nil))
 			})
