@@ -13,3 +13,7 @@ func TestMutantsOfMerge(t *testing.T) {
 		mutant.Catch(t, name, "the answers of stale nodes in txn", mergesWrong)
 	}
 }
+
+func TestMutantOfASelection(t *testing.T) {
+	mutant.Catch(t, "key-watch-is-prefix", "the selection of one key in txn", selectsWrong)
+}

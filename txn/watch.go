@@ -55,7 +55,7 @@ type Change struct {
 	// Expires is when the new value expires, or 0.
 	Expires Timestamp
 	// Versioned means that the time of the stamp is the version of the new value. That is false of
-	// a sum that a later part of its merged transaction has replaced. Older servers never set it.
+	// a sum that a later part of its merged transaction has replaced.
 	Versioned bool
 }
 
@@ -70,7 +70,7 @@ type Selection struct {
 	Prefix   []byte
 	Reserved bool // includes keys that begin with [topology.ReservedByte]
 	KeysOnly bool // leaves out the values
-	Exact    bool // selects only the key Prefix; older nodes ignore it
+	Exact    bool // selects only the key Prefix
 }
 
 // Covers reports whether the changes of a key are selected.

@@ -12,7 +12,4 @@ func TestMutants(t *testing.T) {
 	for _, name := range []string{"watch-skips-source", "watch-keeps-source", "watch-skips-same-time"} {
 		mutant.Catch(t, name, "a scenario of txn/watch", func() string { return mutant.Complaint(followMove) })
 	}
-	for _, name := range []string{"old-node-shows-prefix", "skip-counts-one-key", "key-watch-is-prefix"} {
-		mutant.Catch(t, name, "a scenario of txn/watch", mixedLeaders)
-	}
 }

@@ -188,8 +188,6 @@ func (w *Watch) Requests() (requests []Request) {
 		default:
 			q.Need, q.Skip = w.need, uint32(partial)
 		}
-		// Skip counts the changes of all keys with the prefix, because an older node sends these.
-		q.Select.Exact = q.Select.Exact && q.Skip == 0
 		requests = append(requests, Request{s.ID, q})
 	}
 	return requests
@@ -237,16 +235,6 @@ func (w *Watch) Add(replies []Reply) error {
 // Next returns the changes of the next commit, in the order of their keys. It returns false if
 // there is none whose stamp all shards have resolved.
 func (w *Watch) Next() (commit []txn.Change, ok bool) {
-	for commit, ok = w.next(); ok && w.request.Select.Exact; commit, ok = w.next() {
-		// An older node takes the key for a prefix.
-		if commit = slices.DeleteFunc(commit, func(c txn.Change) bool { return !w.request.Select.Covers(c.Key) }); len(commit) > 0 {
-			break
-		}
-	}
-	return commit, ok
-}
-
-func (w *Watch) next() (commit []txn.Change, ok bool) {
 	first := w.Resolved()
 	for i := range w.sources {
 		if c := w.sources[i].changes; len(c) > 0 && !first.Before(c[0].Stamp) {
