@@ -198,7 +198,7 @@ close_bank
 say "uninstall, and find keys and data again, with the chart of the last release"
 transfers=$(anode get transfers)
 uninstall
-install ~/earlier-chart
+install ~/earlier-chart --set shards=4
 secret anode-redis ca.crt | cmp - ~/ca.crt
 prints "^$transfers$" anode get transfers
 prints "^$REDISCLI_AUTH$" secret anode-keys redis-password
@@ -208,10 +208,8 @@ kubectl label namespace default pod-security.kubernetes.io/enforce- >/dev/null
 mkdir /var/lib/backup
 kubectl create -f .ci/kubernetes.d/backup.yaml >/dev/null
 open_bank
-refuses 'patch sts anode' upgrade
-sed -n 's/^\$ \(kubectl patch sts anode .*OnDelete\)/\1/p' docs/upgrading.md | bash
 upgrade --set image.tag=v2,offloads=true,hostShm=true,backup.claim=backup
-prints '^4$' kubectl get configmap anode -o jsonpath='{.data.shards}' # the earlier chart's default
+prints '^4$' kubectl get configmap anode -o jsonpath='{.data.shards}'
 settled 4 4 4
 close_bank
 for pod in anode-{0..2}; do prints '^anode v2' on "$pod" version; done

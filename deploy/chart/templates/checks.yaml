@@ -30,12 +30,6 @@
 {{- fail (printf "founders is %v, and cannot change: set it to %s" .Values.founders $founders) }}
 {{- end }}
 
-{{- /* A server-side apply cannot remove this field, which Kubernetes has added as a default. */}}
-{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "updateStrategy" "rollingUpdate" nil }}
-{{- $patch := `{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}` }}
-{{- fail (printf "the StatefulSet has the update strategy of an earlier chart. Change it, which restarts no pod, and repeat the upgrade: kubectl -n %s patch sts %s -p '%s'" .Release.Namespace $name $patch) }}
-{{- end }}
-
 {{- $founded := include "anode.shards" . }}
 {{- if and .Values.shards (ne (int $founded) (int .Values.shards)) }}
 {{- fail (printf "shards is %v, and counts only when a cluster is founded: set it to %v again, and run 'anode rebalance --shards %v' in a pod" .Values.shards $founded .Values.shards) }}
@@ -44,12 +38,6 @@
 {{- range list "node" "nodes" "join" "address" "zone" "shards" "replicas" "placement" "data-dir" "key-file" "encryption" "admin" "offload" "redis" }}
 {{- if hasKey $.Values.config . }}
 {{- fail (printf "config.%s cannot be set, because the chart decides it: see 'helm show values'" .) }}
-{{- end }}
-{{- end }}
-
-{{- range $old, $key := dict "groups" "shards and shardReplicas" "doubt-bound" "config.transaction-timeout" "session-bound" "config.session-timeout" }}
-{{- if hasKey $.Values.config $old }}
-{{- fail (printf "config.%s is no setting, and the pods would refuse it: set %s" $old $key) }}
 {{- end }}
 {{- end }}
 
