@@ -37,13 +37,12 @@ func TestSurface(t *testing.T) {
 				missing = append(missing, "tag of a JSON field "+name)
 			}
 		}
-		removed := readRemoved(t)
-		report(t, slices.DeleteFunc(missing, removed.excuses))
+		report(t, missing)
 		maps.DeleteFunc(was, func(thing string, _ bool) bool {
 			return !strings.HasPrefix(thing, "run ") && !strings.HasPrefix(thing, `field "`)
 		})
 		t.Run("old client", func(t *testing.T) {
-			report(t, slices.DeleteFunc(v.missing(was, examine(t, v, old, now), tags), removed.excuses))
+			report(t, v.missing(was, examine(t, v, old, now), tags))
 		})
 	})
 }
