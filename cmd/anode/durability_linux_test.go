@@ -8,7 +8,6 @@ import (
 	"testing"
 )
 
-// A node without the line has sync, and stores that for a version whose default is weaker.
 func TestTheDefaultDurabilityIsSync(t *testing.T) {
 	t.Parallel()
 	path, _ := oneNode(t)
@@ -17,13 +16,10 @@ func TestTheDefaultDurabilityIsSync(t *testing.T) {
 		out, _, _ := run(t, "status", "--config", path, "-o", "json")
 		return strings.Contains(out, `"durability":"sync"`)
 	})
-	if kept, err := os.ReadFile(filepath.Join(filepath.Dir(path), "data", "setting-durability")); string(kept) != "sync\n" {
-		t.Errorf("the data directory keeps %q: %v", kept, err)
-	}
 }
 
-// A node refuses a data directory in memory, and runs there after the hint was followed. The value
-// that the directory has kept then is no consent.
+// A node refuses a data directory in memory, and runs there after the hint was followed. Without
+// the line it refuses the directory again.
 func TestADataDirectoryInMemory(t *testing.T) {
 	t.Parallel()
 	path, _ := oneNode(t)

@@ -36,7 +36,7 @@ func TestSlowSettingsThatAreLeftOutAreKept(t *testing.T) {
 	start(1, joiner+keys)
 	promises(1)
 
-	kept := filepath.Join(p.dir, "1", "setting-durability")
+	kept := filepath.Join(p.dir, "1", "setting-key-file")
 	if err := os.Remove(kept); err != nil {
 		t.Fatal(err)
 	}

@@ -60,8 +60,7 @@ type Node struct {
 	// that the user who asks may know of.
 	Clients  []Client
 	BusyKeys []BusyKey
-	// EncryptionState is [Final] or [Provisional]. It is empty from the versions in which a node
-	// without the setting has encryption off.
+	// EncryptionState is [Final] or [Provisional].
 	EncryptionState string
 }
 

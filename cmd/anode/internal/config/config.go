@@ -125,7 +125,7 @@ type Settings struct {
 	Recalled []string
 
 	file  File
-	unset []string // see [source.recall]
+	unset []string // the keys of the settings that are left out
 	mark  string   // see [markToCreate]
 }
 
@@ -151,7 +151,7 @@ func LoadServe(path string, flags map[string]string) (Settings, error) {
 	s.checkVariables(keys)
 	f.matchNode()
 	f.complete(path == "")
-	unset, recalled := s.recall(&f)
+	unset, recalled := slices.DeleteFunc(slices.Clone(keys), s.isSet), s.recall(&f)
 	if slices.Contains(unset, "encryption") {
 		f.defaultEncryption()
 	}

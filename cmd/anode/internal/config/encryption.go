@@ -45,17 +45,13 @@ func (f *File) defaultEncryption() {
 	}
 }
 
-// inheritedMode returns the strongest mode of some nodes, or required in a new cluster. An earlier
-// version may have off only because it lacks the setting, and gets on at its upgrade.
+// inheritedMode returns the strongest mode of some nodes, or required in a new cluster.
 func inheritedMode(nodes []*status.Node) (strongest wire.Encryption) {
 	if len(nodes) == 0 {
 		return wire.EncryptionRequired
 	}
 	for _, n := range nodes {
 		mode, _ := parseEncryption(n.Encryption)
-		if n.EncryptionState == "" {
-			mode = max(mode, wire.EncryptionOn)
-		}
 		strongest = max(strongest, mode)
 	}
 	return strongest

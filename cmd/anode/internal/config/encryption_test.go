@@ -51,8 +51,6 @@ func TestModeOfANewDisk(t *testing.T) {
 		{"nodes with on", []*status.Node{final("on")}, "on"},
 		{"nodes that have chosen off", []*status.Node{final("off")}, "off"},
 		{"a switch", []*status.Node{final("required"), final("on")}, "required"},
-		{"an earlier version with off", []*status.Node{{Encryption: "off"}}, "on"},
-		{"an earlier version with required", []*status.Node{{Encryption: "required"}}, "required"},
 	} {
 		dir := t.TempDir()
 		modeOf(t, dir, keys) // a start that has reached nobody decides nothing

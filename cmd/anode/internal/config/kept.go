@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/anodekv/anode/internal/fsync"
 	"github.com/anodekv/anode/internal/parse"
 	"github.com/anodekv/anode/internal/wire"
@@ -47,8 +45,6 @@ func (f *File) kept() []kept {
 	return []kept{
 		{"encryption", &f.Encryption, text(f.Encryption, f.inherited || f.Encryption != wire.EncryptionOff && !f.provisional)},
 		{"key-file", &f.KeyFile, path(f.KeyFile)},
-		// It is the default, and is kept for a downgrade to a version with a weaker one.
-		{"durability", &f.Durability, text(f.Durability, string(f.Durability) == server.Sync.String())},
 		{"loss-window", &f.LossWindow, text(f.LossWindow, f.LossWindow < server.DefaultLossWindow)},
 		{"clock-drift", &f.Drift, text(f.Drift, int(f.Drift) > paxos.DefaultTiming().DriftPPM)},
 		{"tls-cert", &f.TLSCert, path(f.TLSCert)},
@@ -56,8 +52,8 @@ func (f *File) kept() []kept {
 	}
 }
 
-// keptPath returns the file of a setting. That of encryption has the name that the last release
-// gave it.
+// keptPath returns the file of a setting. In existing data directories, the file of encryption
+// lacks the prefix.
 func (f *File) keptPath(key string) string {
 	if key != "encryption" {
 		key = "setting-" + key
@@ -65,14 +61,19 @@ func (f *File) keptPath(key string) string {
 	return filepath.Join(string(f.DataDir), key)
 }
 
-// recall gives the settings that are left out their values from the data directory. It returns the
-// keys of all that are left out, and the recalled ones as in a file.
-func (s *source) recall(f *File) (unset, recalled []string) {
+// isSet reports whether a flag, a variable or the file gives a setting a value.
+func (s *source) isSet(key string) bool {
+	n := s.lookUp(key)
+	return n != nil && !isNull(n)
+}
+
+// recall gives the settings that are left out their values from the data directory. It returns
+// these settings as in a file.
+func (s *source) recall(f *File) (recalled []string) {
 	for _, k := range f.kept() {
-		if n, inFile := s.layers.Get(k.key).(*yaml.Node); s.layers.IsSet(k.key) && (!inFile || !isNull(n)) {
+		if s.isSet(k.key) {
 			continue
 		}
-		unset = append(unset, k.key)
 		path := f.keptPath(k.key)
 		if _, err := os.Lstat(path); err != nil || f.DataDir == "" { // the node reports a directory that it cannot use
 			continue
@@ -86,11 +87,10 @@ func (s *source) recall(f *File) (unset, recalled []string) {
 		}
 		recalled = append(recalled, k.key+": "+value)
 	}
-	return unset, recalled
+	return recalled
 }
 
-// IsSet reports whether a flag, a variable or the file names one of the settings that a data
-// directory keeps.
+// IsSet reports whether a flag, a variable or the file gives a setting a value.
 func (s *Settings) IsSet(key string) bool { return !slices.Contains(s.unset, key) }
 
 // Keep writes the promises to the data directory, and removes those that were lowered.

@@ -143,8 +143,6 @@ func (s *source) mapping(n *yaml.Node, where string, known []string) (map[string
 			s.add("the key %s%q is set twice, with and without capitals: remove one", where, key)
 		case slices.Contains(known, key):
 			values[key] = resolved(&value)
-		case where == "" && replacedKeys[key] != "":
-			s.add("unknown key %q: write %s", key, replacedKeys[key])
 		case dotted && slices.Contains(known, outer):
 			s.add("unknown key %s%q: keys have no points", where, key)
 		case key == "redis-password" || key == "requirepass":
@@ -159,9 +157,6 @@ func (s *source) mapping(n *yaml.Node, where string, known []string) (map[string
 	}
 	return values, nil
 }
-
-// replacedKeys are refused, also as variables. Each has the key to write in its place.
-var replacedKeys = map[string]string{"groups": "placement", "doubt-bound": "transaction-timeout", "session-bound": "session-timeout"}
 
 // variableOf returns the name of the environment variable that overrides a key.
 func variableOf(key string) string {
@@ -203,18 +198,13 @@ func (s *source) lookUp(key string) *yaml.Node {
 // otherVariables matches variables that are no settings. Kubernetes sets some for each service.
 var otherVariables = regexp.MustCompile(`^ANODE_(CONFIG|CLOCKS)$|_PORT($|_)|_SERVICE_`)
 
-// checkVariables refuses the variables that one of some keys has replaced, and warns of those that
-// look misspelled. Other unknown variables are no mistakes, because container runtimes set some.
+// checkVariables warns of variables that look like a misspelling of one of the keys. Other unknown
+// variables are no mistakes, because container runtimes set some.
 func (s *source) checkVariables(keys []string) {
 	for _, entry := range slices.Sorted(slices.Values(os.Environ())) {
 		name, _, _ := strings.Cut(entry, "=")
 		rest, ours := strings.CutPrefix(name, "ANODE_")
 		if !ours || otherVariables.MatchString(name) {
-			continue
-		}
-		key := replacedKeys[strings.ToLower(strings.ReplaceAll(rest, "_", "-"))]
-		if slices.Contains(keys, key) && variable(name) != nil {
-			s.add("unknown variable %s: write %s", name, variableOf(key))
 			continue
 		}
 		if meant := words.Nearest(strings.ToLower(rest), clientKeys()); slices.Contains(keys, meant) && variableOf(meant) != name {

@@ -193,22 +193,6 @@ func TestADataDirectoryStaysWhereItIs(t *testing.T) {
 	}
 }
 
-// A node that ignored one of these would run with a default in place of its value.
-func TestReplacedKeysAreRefused(t *testing.T) {
-	t.Chdir(t.TempDir())
-	ran(t, "data", 0)
-	for old, key := range replacedKeys {
-		if _, err := load(t, with("", old+": 1s")); err == nil || !strings.Contains(err.Error(), "write "+key) {
-			t.Errorf("%s: %v", old, err)
-		}
-		t.Setenv(variableOf(old), "1s")
-		if _, err := load(t, with("", "")); err == nil || !strings.Contains(err.Error(), "write "+variableOf(key)) {
-			t.Errorf("%s: %v", variableOf(old), err)
-		}
-		t.Setenv(variableOf(old), "")
-	}
-}
-
 func TestWarnings(t *testing.T) {
 	wantWarning(t, mustLoad(t, with("", "memory-limit:")), "memory-limit has no value")
 	wantWarning(t, mustLoad(t, with("10.0.0.1", "127.0.0.1")), "only if they run on one host")

@@ -112,12 +112,11 @@ func (h *Host) Write(ctx context.Context, dir string, group int) (newKeys bool, 
 	return newKeys, errors.Join(os.Rename(usedKeys, keys), os.Rename(stagedFile, file), fsync.Dir(dir))
 }
 
-// sameSettings compares two files without their comments. The last release wrote the mode of
-// encryption for a node that joins.
+// sameSettings compares two files without their comments.
 func sameSettings(present, wanted string) bool {
 	have, unread := config.JSON(present)
 	want, _ := config.JSON(wanted) // this package has written it
-	return unread == nil && (have == want || strings.Contains(have, `"join":`) && want == strings.Replace(have, `"encryption":"required",`, "", 1))
+	return unread == nil && have == want
 }
 
 // createKeys writes new keys on the first host only. Hosts with different keys would wait for each
