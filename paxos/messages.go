@@ -118,7 +118,7 @@ type ViewChange struct {
 	Wall       int64   // see [Echo]
 	Claims     []Claim // see [Suspect]
 	// Proposals are the commands that the sender has recorded in the view LastNormal, see
-	// proposals.go. Recorded has the time of each. The last release sends no times.
+	// proposals.go. Recorded has the time of each.
 	Proposals [][]byte
 	Recorded  []int64
 }

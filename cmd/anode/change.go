@@ -231,8 +231,8 @@ func (c *change) publish(ctx context.Context, read *metadata.Metadata, plan meta
 }
 
 // overtaken reports whether a command that ran at the same time has won against a published plan.
-// That takes a command or nodes of a version without ballots. A command that follows its plan finds
-// it out anyway.
+// That can happen if nodes restart meanwhile, and so forget their ballots. A command that follows
+// its plan finds it out anyway.
 func (c *change) overtaken(ctx context.Context, own metadata.Plan) bool {
 	if !c.unwatch && c.request.Action != membership.Undrain || !wait.Sleep(ctx, lookEvery) {
 		return false

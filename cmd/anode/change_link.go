@@ -56,8 +56,6 @@ func (l *clusterLink) look(ctx context.Context) (membership.State, error) {
 	d, err := l.read(ctx)
 	asking.Wait()
 	switch {
-	case err != nil && unreported == nil && errors.Is(err, remote.ErrOld):
-		return membership.State{}, membership.Outdated(overview.New(&reports))
 	case err != nil || unreported != nil:
 		return membership.State{}, errors.Join(err, unreported)
 	case reports.Topology.Cluster != d.Cluster || !d.SlotsPlanned && len(reports.Topology.Groups) != len(d.Shards):

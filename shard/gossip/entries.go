@@ -38,7 +38,7 @@ func (c *Core) Command(now wire.Time, got *metadata.News) (answer *metadata.News
 // other entries. p is nil if nothing is known of the receiver.
 func (c *Core) newsFor(p *Peer) *metadata.News {
 	known := &c.file.Metadata
-	out := &metadata.News{Disk: c.claim.Self.Disk, Name: c.Name(), Unnumbered: c.cfg.Unnumbered, Digest: c.digest, Filler: 1}
+	out := &metadata.News{Disk: c.claim.Self.Disk, Name: c.Name(), Unnumbered: c.cfg.Unnumbered, Digest: c.digest}
 	out.Metadata = metadata.Metadata{Bootstrap: known.Bootstrap, Layout: known.Layout}
 	if own, ok := known.Node(out.Name); ok && own.Disk == out.Disk {
 		out.Metadata.Nodes = []metadata.Node{own}

@@ -187,10 +187,6 @@ func (d *discovery) answer(in *transport.Datagram) {
 		case (f.Kind == wire.KindRecords || f.Kind == wire.KindRecordsReply) && f.Cluster == d.cluster:
 			d.exchangeRecords(in.Addr, &f)
 		case (f.Kind == wire.KindBootstrap || f.Kind == wire.KindBootstrapReply) && f.Cluster == d.cluster:
-			if len(f.Body) == 0 { // the node is too old to have cluster metadata
-				why = replica.OtherVersion
-				return
-			}
 			m := gossip.Message{Addr: in.Addr, Header: f.Header, News: new(metadata.ReadNews(f.Body)), Bytes: len(f.Body)}
 			d.entries.use(func(c *gossip.Core) { c.Step(d.entries.now(), now, &m) })
 		default:

@@ -99,8 +99,6 @@ func (f *entries) join(ctx context.Context) (metadata.Metadata, error) {
 			return got, &remote.WeakerError{Own: f.cfg.Encryption, Cluster: state.Encryption}
 		case err == nil:
 			return got, f.checkCluster(ctx, &got)
-		case errors.Is(err, remote.ErrOld):
-			return got, fmt.Errorf("join %s: %w", strings.Join(servers, ", "), err)
 		case errors.Is(err, remote.ErrNoAnswer):
 			err = fmt.Errorf("%w; a node that was started without an address listens on loopback only: restart it with --address HOST:PORT, "+
 				"where HOST is its address in the network", err)

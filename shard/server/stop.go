@@ -102,8 +102,8 @@ func resolved(state *participant.Reader, at txn.Timestamp) bool {
 func (n *Node) Address() string { return n.view().Bases[n.cfg.Name].String() }
 
 // stopTurn returns the place of a node among those that stop together. At first it comes from the
-// configuration, as in the last release. Once the layout has changed, the files may differ, and the
-// names decide.
+// configuration. Once the layout has changed, the files may differ, and the names decide. Nodes of
+// all versions must compute the same place.
 func stopTurn(v *gossip.View, name string) uint32 {
 	if v.Metadata.Resharded() || slices.ContainsFunc(v.Metadata.Shards, func(s metadata.Shard) bool { return s.Epoch.Configuration() > 0 }) {
 		return uint32(slices.IndexFunc(v.Metadata.Nodes, func(other metadata.Node) bool { return other.Name == name })) + 1

@@ -1,8 +1,6 @@
 package server_test
 
 import (
-	"net"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"testing"
@@ -28,23 +26,4 @@ func TestSlowASecondClusterAtTheAddressOfANodeIsNoticed(t *testing.T) {
 	c.start("n0")
 	c.ready("n0")
 	c.eventually("n0 warns", func() bool { return c.has("n0", admin.CauseWrongKey, admin.Warning) })
-}
-
-// A node of 7e64ab8 asks for the bootstrap number without a body.
-func TestANodeThatIsTooOldIsNamed(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, layOut(2, 1, 1), bothKeys)
-	c.start("n0")
-	base := func(n topology.Node) netip.AddrPort { return netip.AddrPortFrom(netip.MustParseAddr(n.Host), n.Port) }
-	old, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(base(c.topology.Nodes[1])))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer old.Close()
-	question := (&wire.Frame{Header: wire.Header{Kind: wire.KindBootstrap, Cluster: wire.ClusterID(c.topology.Cluster)}}).AppendHeader(nil)
-	bothKeys.Replica.Seal(question)
-	c.eventually("n0 says to upgrade", func() bool {
-		_, _ = old.WriteToUDPAddrPort(question, base(c.topology.Nodes[0])) // it is sent again
-		return c.has("n0", admin.CauseOtherVersion, admin.Failure)
-	})
 }

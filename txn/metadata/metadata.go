@@ -163,7 +163,7 @@ func (d *Metadata) Supersedes(configured *Metadata, disk uint64) bool {
 }
 
 // Digest is the same for metadata with the same entries. It is never 0. Until a plan names slots,
-// it leaves their fields out, as the last release does.
+// it leaves their fields out. Nodes of all versions must compute the same digest.
 func (d *Metadata) Digest() uint64 {
 	if p := &d.Plan; !d.SlotsPlanned && !d.Resharded() && len(p.Slots) == 0 {
 		return max(1, xxhash.Sum64(fmt.Appendf(nil, "{%v %v %v %v %v %v %v {%v %v %v %v}}",

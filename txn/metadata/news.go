@@ -9,8 +9,8 @@ import "github.com/anodekv/anode/internal/wire"
 type News struct {
 	// Disk is the ID of the sender's data directory.
 	Disk uint64
-	// Filler must not be 0 in the news of a node, or the last release ignores its Digest.
-	Filler uint64
+	// Unused keeps the places of the following fields, because the encoding is positional.
+	Unused uint64
 	// Metadata is whole if the receiver is known to have another digest. Otherwise it has the
 	// bootstrap number, the layout, and the entry about the sender.
 	Metadata Metadata

@@ -3,8 +3,8 @@
 // encryption is off, the credential of an admin.
 //
 // A command that is killed while it replaces the plan (plan.go) blocks nobody. Ballots are only in
-// memory. Two commands can miss each other if all of their common nodes restart between the rounds,
-// or run a version without ballots. A command therefore also looks at the plan again afterwards.
+// memory. Two commands can miss each other if all of their common nodes restart between the rounds.
+// A command therefore also looks at the plan again afterwards.
 package remote
 
 import (
@@ -36,11 +36,10 @@ const (
 	patience = 500 * time.Millisecond
 )
 
-// Errors of [Cluster.Read] and [Cluster.Publish].
-var (
-	ErrOld      = errors.New("the nodes that answer run a version that is too old: upgrade all nodes; see docs/upgrading.md")
-	ErrNoAnswer = errors.New("no node answers")
+// ErrNoAnswer is an error of [Cluster.Read] and [Cluster.Publish].
+var ErrNoAnswer = errors.New("no node answers")
 
+var (
 	errNotBootstrapped = errors.New("the cluster is new and does not serve yet: start all of its nodes, each with the list of nodes, not with join alone")
 	errDoubtful        = errors.New("the node that answers may have the data directory of another founding of the cluster: ask another one")
 	errKey             = errors.New("a node accepts the client key, but not the replica key: use the key file of the nodes")
@@ -136,9 +135,8 @@ type visit struct {
 	turnEnds time.Time // if nothing is heard; zero for never
 	targets  []*target
 	added    []metadata.Node // the entries from which there are targets
-	// answeredAt is when the first node gave its metadata, and oldAt when the first old one
-	// answered.
-	answeredAt, oldAt time.Time
+	// answeredAt is when the first node gave its metadata.
+	answeredAt time.Time
 	// why is the likely reason for which no node has given its metadata. It is nil while nothing
 	// is heard.
 	why error
@@ -238,8 +236,6 @@ func (v *visit) failure() error {
 	switch {
 	case !v.answeredAt.IsZero():
 		return nil
-	case !v.oldAt.IsZero() && !v.refused():
-		return ErrOld
 	case v.why == nil:
 		return fmt.Errorf("%w at %s by %s: check the address, the firewall and the key file",
 			ErrNoAnswer, strings.Join(v.Servers, ", "), strings.Replace(strings.ToUpper(v.Transport), "AUTO", "UDP or TCP", 1))
@@ -261,7 +257,7 @@ func (v *visit) over(conn transport.Conn) bool {
 	case v.why == nil:
 		return !v.turnEnds.IsZero() && time.Now().After(v.turnEnds)
 	case v.answeredAt.IsZero():
-		return !v.oldAt.IsZero() && time.Since(v.oldAt) > wait
+		return false
 	case v.needsQuorum && v.state.checkQuorum() != nil:
 		return false
 	}
@@ -327,10 +323,6 @@ func (v *visit) answered(t *target, reply *wire.Frame, bootstrap uint64) {
 		v.why = errNotBootstrapped
 	case got.Doubtful && known.Bootstrap == 0, known.Bootstrap != 0 && bootstrap != known.Bootstrap:
 		v.why = errDoubtful
-	case got.Name == "":
-		if t.done = true; v.oldAt.IsZero() {
-			v.oldAt = time.Now()
-		}
 	case got.Metadata.Complete() && got.Metadata.Bootstrap == bootstrap:
 		if known.Bootstrap == 0 {
 			*known = got.Metadata.Clone()

@@ -8,7 +8,6 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
-	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/printable"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/server"
@@ -26,11 +25,8 @@ const (
 // Passing is a refusal that may end by itself within seconds, as after the start of a node.
 type Passing struct{ error }
 
-// checkNodes refuses while a node runs an older version, starts, or gives no proper report.
+// checkNodes refuses while a node starts, or gives no proper report.
 func (s State) checkNodes() error {
-	if len(outdated(s.Cluster)) > 0 {
-		return Outdated(s.Cluster)
-	}
 	var starting []string
 	for i := range s.Cluster.Nodes {
 		n := &s.Cluster.Nodes[i]
@@ -47,26 +43,6 @@ func (s State) checkNodes() error {
 			overview.Plural(len(starting), "starts", "start"))}
 	}
 	return nil
-}
-
-// outdated returns the nodes that run a version without the oldest feature level that serves.
-func outdated(c *overview.Cluster) (nodes []string) {
-	for i := range c.Nodes {
-		if r := c.Nodes[i].Report(); errors.Is(r.Err, client.ErrOldVersion) || r.Err == nil && !r.Starting && r.Level < uint32(feature.Oldest) {
-			nodes = append(nodes, c.Nodes[i].Node)
-		}
-	}
-	return nodes
-}
-
-// Outdated is the refusal because some nodes run an earlier version.
-func Outdated(c *overview.Cluster) error {
-	nodes := outdated(c)
-	if len(nodes) == 0 {
-		nodes = []string{"a node"}
-	}
-	return printable.Errorf("%s %s an older version of anode\nHint: upgrade all nodes; see docs/upgrading.md",
-		nodeList(nodes), overview.Plural(len(nodes), "runs", "run"))
 }
 
 // checkMoves refuses a plan with a step that cannot be taken, or that would leave a shard with a
@@ -108,7 +84,7 @@ func (s State) checkMoves(p *Proposal, q Request) error {
 }
 
 // dataLimit returns the memory for data that a node would have with some replicas. One without
-// journals, or of an earlier release, has only a part of the usual, which its report shows.
+// journals has only a part of the usual, which its report shows.
 func dataLimit(r *client.NodeStatus, replicas int) int64 {
 	limit, usual := server.DataLimit(r.MemoryLimit, replicas), server.DataLimit(r.MemoryLimit, len(r.Replicas)+len(r.Learners))
 	if r.DataLimit > 0 && r.DataLimit < usual {

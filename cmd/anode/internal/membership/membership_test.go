@@ -155,10 +155,8 @@ func refusals() map[string]answerCase {
 			"d has too little memory for shards 0-1: its data would take 300 MB, and there is room for"},
 		"no disk": {newWorld("abcd", "abc").reports("d", func(r *client.NodeStatus) { r.DiskFree = 200e6 }), request(Drain, "a"),
 			"d has too little disk for shard 0: checkpoints and journals would take 367 MB, and 200 MB are free"},
-		"an old node": {newWorld("abcd", "abc").reports("c", func(r *client.NodeStatus) { r.Level = uint32(feature.Oldest - 1) }),
-			request(Drain, "a"), "c runs an older version of anode"},
-		"a node that reports nothing": {newWorld("abcd", "abc").reports("d", func(r *client.NodeStatus) { *r = client.NodeStatus{Err: client.ErrOldVersion} }),
-			replicas(0), "d runs an older version of anode"},
+		"a node that reports nothing": {newWorld("abcd", "abc").reports("d", func(r *client.NodeStatus) { *r = client.NodeStatus{Err: errors.New("sends a damaged report")} }),
+			replicas(0), "node d sends a damaged report"},
 		"a node starts": {newWorld("abcd", "abc").reports("d", func(r *client.NodeStatus) { r.Starting = true }), request(Drain, "a"), "d still starts"},
 	}
 }

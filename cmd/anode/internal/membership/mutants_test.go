@@ -10,7 +10,7 @@ import (
 
 func TestMutants(t *testing.T) {
 	for name, refusal := range map[string]string{
-		"dead-member-stays": "a dead member would stay", "memory-unchecked": "no memory", "old-node-unnamed": "an old node",
+		"dead-member-stays": "a dead member would stay", "memory-unchecked": "no memory",
 	} {
 		mutant.Catch(t, name, "refusals of plans", func() string { return refusals()[refusal].wrong(true) })
 	}

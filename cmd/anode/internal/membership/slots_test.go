@@ -67,7 +67,6 @@ func TestRefusalsOfShards(t *testing.T) {
 	high := oneShard(nil)
 	high.Nodes[2].Port = 65530
 	for name, c := range map[string]answerCase{
-		"an old node":    {oneShard(func(r *client.NodeStatus) { r.Level = 11 }), shards(2), "c runs an older version of anode"},
 		"a node is down": {oneShard(nil).down("c"), shards(2), "or start c"},
 		"no quorum":      {newWorld("abcde", "abc", "cde").down("de"), shards(1), "shard 1 does not serve, so slots cannot move"},
 		"it cannot form": {forming().down("d"), request(Remove, "d"), "start another one with its name"},
