@@ -63,17 +63,17 @@ func commonLevelIsWrong(t *testing.T) string {
 // A group reaches the oldest level at which it serves without a member that is old or dead. It goes
 // no further without that member, and nowhere without a majority.
 func TestAMajorityRaisesToTheFloor(t *testing.T) {
-	const old = feature.Oldest - 1
+	const old, next = feature.Oldest - 1, feature.Oldest + 1
 	for _, c := range []struct {
 		known [3]wire.Level
 		dead  bool // the last one
 		want  wire.Level
 	}{
-		{[3]wire.Level{feature.Newest, feature.Newest, feature.Newest}, false, feature.Newest},
-		{[3]wire.Level{feature.Newest, feature.Newest, feature.Newest}, true, feature.Oldest},
-		{[3]wire.Level{feature.Newest, feature.Newest, old}, false, feature.Oldest},
-		{[3]wire.Level{feature.Newest, old, old}, false, old},
-		{[3]wire.Level{feature.Newest, old, old}, true, 0},
+		{[3]wire.Level{next, next, next}, false, next},
+		{[3]wire.Level{next, next, next}, true, feature.Oldest},
+		{[3]wire.Level{next, next, old}, false, feature.Oldest},
+		{[3]wire.Level{next, old, old}, false, old},
+		{[3]wire.Level{next, old, old}, true, 0},
 	} {
 		g := quietGroup(t, 3, DefaultLimits())
 		for r, h := range g.hosts {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos/ir"
 )
@@ -30,17 +29,8 @@ func (c *Core) SetIdentify(identify func(command []byte) (ir.ID, bool)) {
 func (c *Core) Record(now Time, p ir.Proposal) bool {
 	c.agenda.openLog()
 	c.now = now
-	p.Time = c.level.recordedAt(c.clocks.wall(c.cfg.Self, now))
+	p.Time = c.clocks.wall(c.cfg.Self, now)
 	return c.records() && !c.space.short(now) && c.proposals.add(now, &c.log, p)
-}
-
-// recordedAt returns the time of a proposal that is recorded when the wall clock shows wall. It is
-// 0 while members may run a version that could not read it in the journal.
-func (l *groupLevel) recordedAt(wall int64) int64 {
-	if l.applied < feature.Gate {
-		return 0
-	}
-	return wall
 }
 
 // records reports whether this replica may claim to hold a proposal.
@@ -67,7 +57,7 @@ func (c *Core) RecordAcked(now Time, p ir.Proposal) {
 	case !c.offload.armed || c.status != Normal:
 		violated("the offload recorded a proposal without being armed, status %v", c.status)
 	default:
-		p.Time = c.level.recordedAt(c.clocks.wall(c.cfg.Self, now))
+		p.Time = c.clocks.wall(c.cfg.Self, now)
 		c.proposals.addAcked(now, &c.log, p)
 	}
 }

@@ -72,12 +72,8 @@ func (o Operation) row() *operation {
 // shards that serve do.
 func (o Operation) Level() wire.Level { return o.row().level }
 
-// MissingLevel returns a feature level that an operation or a requirement needs and a shard at a
-// level lacks, or 0.
+// MissingLevel returns a feature level that an operation needs and a shard at a level lacks, or 0.
 func (w *Work) MissingLevel(level wire.Level) wire.Level {
-	if level < feature.Gate && w.HasRequirements() {
-		return feature.Gate
-	}
 	for i := 0; level < feature.Newest && i < len(w.Writes); i++ {
 		if needed := w.Writes[i].Op.Level(); needed > level {
 			return needed

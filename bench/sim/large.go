@@ -26,8 +26,8 @@ const (
 // use something else: another hash, overflow records, pooled buffers, or shared entries.
 var paddings = []int{1000, 1400, 1400, 4 << 10, 20 << 10}
 
-// drawLarge gives some runs large values. Half of them begin at the level of the last
-// release, and reach the newest one when all replicas have restarted.
+// drawLarge gives some runs large values. Half of them begin at the oldest feature level,
+// and reach the newest one when all replicas have restarted.
 func (p *Plan) drawLarge(seed int64) {
 	r := rand.New(rand.NewSource(seed ^ 0x6c61726765))
 	p.Large = r.Float64() < largeRuns

@@ -8,7 +8,8 @@ import (
 )
 
 // Feature levels. Every shard begins with a log below [feature.Oldest], and its first leader raises
-// it. Some runs then stay at that level until all replicas have restarted.
+// it. Some runs then stay at that level until all replicas have restarted. They differ from the
+// others only while there is a newer level.
 
 const (
 	// olderLevelRuns is the share of such runs, besides those with large values.

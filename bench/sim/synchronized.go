@@ -2,12 +2,10 @@ package sim
 
 import (
 	"math/rand"
-	"slices"
 
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/bench/check/programs"
 	"github.com/anodekv/anode/client"
-	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/mvcc"
@@ -84,12 +82,7 @@ func newWriter(c *cluster, a *attempt) writer {
 // datesProposals reports whether followers note the true time when they record a proposal. A kernel
 // notes none, and with AwaitSync records no proposals.
 func datesProposals(c *cluster) bool {
-	if !equalClocks.holds(c) || !c.plan.AwaitSync && c.plan.Kernel.Offloads&replica.OffloadAck != 0 {
-		return false
-	}
-	return !slices.ContainsFunc(slices.Concat(c.shards...), func(s *hosted) bool {
-		return s != nil && s.engine != nil && s.engine.Participant().Level() < feature.Gate
-	})
+	return equalClocks.holds(c) && (c.plan.AwaitSync || c.plan.Kernel.Offloads&replica.OffloadAck == 0)
 }
 
 // checkOrder fails the run if a commit comes after one that its client has begun later. If a new

@@ -64,7 +64,7 @@ const (
 	Gate wire.Level = 18
 
 	// Oldest is the oldest level at which a shard serves. Its leader raises a lower one first.
-	Oldest = Withdraw
+	Oldest = Gate
 	// Newest is the newest level that this version of the program knows.
 	Newest = Gate
 	// LastRelease is the newest level of the last release.

@@ -143,10 +143,10 @@ func TestProblemsInWords(t *testing.T) {
 		"it is too old":             {0, []func(*Replica){status(paxos.Recovering), func(s *Replica) { s.UnknownLevel = 7 }}, []string{"feature_level failure : the shard uses feature level 7, and this version"}},
 		"data loss":                 {0, []func(*Replica){status(paxos.Recovering), func(s *Replica) { s.Lost = true }}, []string{"data_loss failure : data loss"}},
 		"it raises its level": {0, []func(*Replica){leads, func(s *Replica) { s.Raise = leader.RaiseState{Raising: true, Began: now} }},
-			[]string{"feature_level passing : the shard raises its feature level to 17, and does not serve yet: most of its members must run this version"}},
+			[]string{"feature_level passing : the shard raises its feature level to 18, and does not serve yet: most of its members must run this version"}},
 		"its raise awaits a shard": {0, []func(*Replica){leads, func(s *Replica) {
 			s.Raise = leader.RaiseState{Raising: true, Awaited: []wire.ShardID{2}, Began: now - wire.Time(2*wire.Second)}
-		}}, []string{"feature_level failure : the shard raises its feature level to 17, and does not serve yet: it waits for shard 2; upgrade and start"}},
+		}}, []string{"feature_level failure : the shard raises its feature level to 18, and does not serve yet: it waits for shard 2; upgrade and start"}},
 		"it awaits other shards": {0, []func(*Replica){leads, func(s *Replica) {
 			s.Rollback = leader.RollbackState{Awaited: []wire.ShardID{2, 3}, Began: now - wire.Time(2*wire.Second)}
 		}}, []string{"rolling_back failure : after a loss of data, the shard must know which transactions other shards have lost, and does not serve yet: no answer from shard 2, shard 3"}},

@@ -57,7 +57,7 @@ func repeatsLaterLevel(t *testing.T) bool {
 	o.Lead(0, 3)
 	o.status(wire.KindPrepare, prepare(1, writes("k")))
 	voted := o.s.Level()
-	o.raiseTo(feature.Newest)
+	o.raiseTo(nextLevel)
 	o.send(wire.KindSubmit, submit(2, writes("k")))
 	return o.awaitedLevel != voted
 }

@@ -41,6 +41,11 @@ func (v *levels) check(level wire.Level, command participant.Command) *txn.Refus
 	if needed == 0 {
 		return nil
 	}
+	return v.refuse(level, needed)
+}
+
+// refuse returns the refusal of a request that needs a higher level than the shard has.
+func (v *levels) refuse(level, needed wire.Level) *txn.Refusal {
 	why := participant.Malformed("the request needs feature level %d, and the shard is at level %d: "+
 		"upgrade and start all its nodes, and check feature-level in their config files", needed, level)
 	if v.allowed == 0 || v.allowed >= needed {

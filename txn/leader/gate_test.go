@@ -9,7 +9,6 @@ import (
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/gate"
 	"github.com/anodekv/anode/txn/participant"
-	"github.com/anodekv/anode/txn/twopc"
 )
 
 var (
@@ -104,22 +103,15 @@ var gateScenarios = []struct {
 		o.expect("closed", participant.GateOf(&o.s.Reader).Closed(), false)
 	}},
 	{"below the level all members skip it", "", func(*cachingShard) {
-		o := newHotShard(feature.Gate - 1)
-		m := &gate.Set{Nonce: o.next(), Gate: closedForEveryKey}
-		for allowed, want := range map[wire.Level]txn.Reason{0: txn.ReasonNotReady, feature.Gate: txn.ReasonNotReady, feature.Gate - 1: txn.ReasonMalformed} {
-			o.SetLevel(allowed)
-			o.expect("it waits unless the level is pinned", o.as(root, wire.KindSetGate, m), want)
-		}
-		o.log(participant.Encode(wire.KindSetGate, enc(m)))
-		o.expect("skipped", o.s.Stats().Unreadable, 1)
+		o := newShardAt(panics{}, Config{}, 1, feature.Gate-1)
+		o.log(participant.Encode(wire.KindSetGate, enc(&gate.Set{Nonce: 1, Gate: closedForEveryKey})))
+		must(o.s.Stats().Unreadable == 1, "the command is not skipped")
 	}},
 }
 
 var gateMoveScenarios = []moveScenario{
 	{"slots move during a restore", "move-drops-gate", func(w *moving) {
 		w.a.write("a=1")
-		w.a.log(wire.KindLevel, &twopc.Level{To: feature.Gate})
-		w.b.log(wire.KindLevel, &twopc.Level{To: feature.Gate})
 		w.a.log(wire.KindSetGate, &gate.Set{Gate: closedForEveryKey})
 		w.moveTo(w.b)
 		must(participant.GateOf(&w.b.s.Reader) == closedForEveryKey, "the target serves the keys")

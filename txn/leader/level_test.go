@@ -13,6 +13,9 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
+// nextLevel is a feature level above the floor, whether or not it exists yet.
+const nextLevel = feature.Oldest + 1
+
 // A leader proposes the level that the members allow, once, and only if the shard is not there yet.
 func TestTheLeaderRaisesTheLevel(t *testing.T) {
 	o := newShardAt(t, Config{}, 1, feature.First)
@@ -30,13 +33,21 @@ func TestTheLeaderRaisesTheLevel(t *testing.T) {
 	o.Lead(0, 3)
 	turn("too few members are known", 0, 0)
 	turn("all know the present level", feature.First, 0)
-	for _, level := range []wire.Level{feature.Oldest, feature.Newest} {
+	for _, level := range []wire.Level{feature.Oldest, nextLevel} {
 		turn("a higher one is allowed", level, 1)
 		turn("it is proposed already", level, 0)
 		o.flush()
 		turn("it is reached", level, 0)
 		if o.s.Level() != level || !o.Leads() {
 			t.Errorf("level %d, want %d; serves: %t", o.s.Level(), level, o.Leads())
+		}
+	}
+}
+
+func TestARequestWaitsForItsLevelUnlessThatIsPinned(t *testing.T) {
+	for allowed, want := range map[wire.Level]txn.Reason{0: txn.ReasonNotReady, nextLevel: txn.ReasonNotReady, feature.Oldest: txn.ReasonMalformed} {
+		if why := (&levels{allowed: allowed}).refuse(feature.Oldest, nextLevel); why.Reason != want {
+			t.Errorf("level %d is allowed: %+v", allowed, why)
 		}
 	}
 }
@@ -85,14 +96,14 @@ func servesWithAnAppliedLog() string {
 		o.log(first)
 	}
 	tick(feature.Oldest)
-	tick(feature.Newest)
+	tick(nextLevel)
 	applyFirst()
 	o.send(wire.KindOpenSession, enc(&txn.OpenSession{Client: me + 1, First: 1}))
-	tick(feature.Newest)
+	tick(nextLevel)
 	for len(o.pending) > 0 {
 		applyFirst()
 	}
-	if u := &o.unapplied; u.applied != u.proposed() || o.s.Level() != feature.Newest {
+	if u := &o.unapplied; u.applied != u.proposed() || o.s.Level() != nextLevel {
 		return fmt.Sprintf("%d of %d commands count as applied, at level %d", u.applied, u.proposed(), o.s.Level())
 	}
 	return ""

@@ -1,7 +1,6 @@
 package participant
 
 import (
-	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/gate"
 )
@@ -34,7 +33,7 @@ func (c *setGate) apply(s *State, _ txn.Position, _ txn.Timestamp) Result {
 // mergeGate takes a gate if it supersedes the shard's. When the shard opens it gives up its past,
 // because a snapshot read at a time during the restore would find only a part of the keys.
 func (s *State) mergeGate(g gate.Gate) {
-	if s.level < feature.Gate || !g.Supersedes(s.gate) {
+	if meaning(s.level).lacksGates() || !g.Supersedes(s.gate) {
 		return
 	}
 	if s.gate.Closed() && !g.Closed() {

@@ -1,7 +1,6 @@
 package participant
 
 import (
-	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/twopc"
@@ -31,9 +30,6 @@ func (r *Reader) Level() wire.Level { return r.level }
 func MissingLevel(c Command, level wire.Level) wire.Level {
 	if t, ok := c.(Transaction); ok {
 		return t.Work().MissingLevel(level)
-	}
-	if _, isGate := c.(*setGate); isGate && level < feature.Gate {
-		return feature.Gate
 	}
 	return 0
 }

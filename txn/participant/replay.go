@@ -74,6 +74,12 @@ func (m meaning) lacksOperation(op txn.Operation) bool {
 // bindsAllVotes: no vote can be withdrawn.
 func (m meaning) bindsAllVotes() bool { return m.before(feature.Withdraw) }
 
+// lacksGates: a restore cannot close a shard.
+func (m meaning) lacksGates() bool { return m.before(feature.Gate) }
+
+// lacksRequirements: a transaction cannot require a version.
+func (m meaning) lacksRequirements() bool { return m.before(feature.Gate) }
+
 // TooOldFor reports whether a command has reserved keys, user records, a credential or a gate
 // before the level allows them. Older versions cannot read such a command, so all members must skip
 // it.
@@ -82,7 +88,7 @@ func (r *Reader) TooOldFor(c Command) bool {
 		return true
 	}
 	if _, isGate := c.(*setGate); isGate {
-		return r.level < feature.Gate
+		return meaning(r.level).lacksGates()
 	}
 	if !meaning(r.level).lacksUsers() {
 		return false
@@ -134,4 +140,21 @@ func withoutExpiry(work *txn.Work) *txn.Work {
 		writes[i].Expiry = 0
 	}
 	return &txn.Work{Writes: writes}
+}
+
+// readsAtLevel returns work as a shard at a level must validate it. Below [feature.Gate], a
+// requirement is the read of a value that does not exist, as it is for older versions of the
+// program. Only a merge of proposals could log one there.
+func readsAtLevel(level wire.Level, work *txn.Work) *txn.Work {
+	if !meaning(level).lacksRequirements() || !work.HasRequirements() {
+		return work
+	}
+	old := *work
+	old.Reads = slices.Clone(work.Reads)
+	for i := range old.Reads {
+		if r := &old.Reads[i]; r.IsRequirement() {
+			r.At = txn.Position{}
+		}
+	}
+	return &old
 }

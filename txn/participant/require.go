@@ -1,10 +1,6 @@
 package participant
 
 import (
-	"slices"
-
-	"github.com/anodekv/anode/internal/feature"
-	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/mvcc"
 )
@@ -43,21 +39,4 @@ func unmetRequirement(store *mvcc.Reader, work *txn.Work) []byte {
 		}
 	}
 	return nil
-}
-
-// readsAtLevel returns work as a shard at a level must validate it. Below [feature.Gate], a
-// requirement is the read of a value that does not exist, as it is for older versions of the
-// program. Leaders refuse it there, but a merge does not.
-func readsAtLevel(level wire.Level, work *txn.Work) *txn.Work {
-	if level >= feature.Gate || !work.HasRequirements() {
-		return work
-	}
-	old := *work
-	old.Reads = slices.Clone(work.Reads)
-	for i := range old.Reads {
-		if r := &old.Reads[i]; r.IsRequirement() {
-			r.At = txn.Position{}
-		}
-	}
-	return &old
 }

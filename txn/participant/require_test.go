@@ -73,7 +73,7 @@ var requireScenarios = []struct {
 		}
 		return fmt.Sprint(foreseen(o.version("k")), foreseen(0))
 	}},
-	{"below its level it is a read that fails", "requirement-below-level", "conflict at k, conflict at none", feature.Oldest, func(o *one) string {
+	{"below its level it is a read that fails", "requirement-below-level", "conflict at k, conflict at none", feature.Gate - 1, func(o *one) string {
 		return o.verdict(wire.KindSubmit, submit(1, requires("k", o.version("k")))) + ", " + o.verdict(wire.KindSubmit, submit(2, requires("none", 0)))
 	}},
 	{"of merged additions only the last sum has a version", "each-sum-has-version", "n=1 false, m=1 true, n=3 true, k= false", feature.Gate, func(o *one) (all string) {

@@ -44,8 +44,7 @@ type Prepare struct {
 	Last txn.Timestamp
 	// Awaited says that a request waits for the locks of those others. The log ignores it.
 	Awaited bool
-	// Withdrawal, if not zero, is the hash of the secret that withdraws a yes, see [Resolve]. The
-	// coordinator sets it only if all participants have feature level 17.
+	// Withdrawal, if not zero, is the hash of the secret that withdraws a yes, see [Resolve].
 	Withdrawal SecretHash
 }
 

@@ -3,7 +3,6 @@ package mover
 import (
 	"fmt"
 
-	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/leader/duty"
@@ -53,8 +52,6 @@ func (t *target) receive(from wire.Addr, source wire.ShardID, body []byte, unabl
 	t.hear(m)
 	switch limit := t.at.Memory; {
 	case m.Cancelled:
-	case t.State.Level() < feature.Gate && m.Gate.Closed():
-		t.answer(from, m, move.Busy, fmt.Sprintf("needs feature level %d during a restore: upgrade and start all its nodes", feature.Gate))
 	case t.reclaim.doubts:
 		t.answer(from, m, move.Busy, "has lost data, and finds out which slots it owns")
 	case t.State.Ownership().Judge(m) != move.Next:

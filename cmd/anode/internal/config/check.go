@@ -145,7 +145,8 @@ func (f *File) check() (m mistakes) {
 		inside(&m, "memory-limit", f.MemoryLimit, minMemory, maxMemory)
 	}
 	if 0 < f.FeatureLevel && f.FeatureLevel < int(feature.Oldest) {
-		m.add("feature-level is %d, and shards serve only from level %d on: remove the line. Releases that lack this level cannot open the data afterwards",
+		m.add("feature-level is %d, and shards serve only from level %d on: remove the line, before a rolling upgrade on all nodes. "+
+			"Releases that lack this level cannot open the data afterwards",
 			f.FeatureLevel, feature.Oldest)
 	} else if f.FeatureLevel != 0 {
 		inside(&m, "feature-level", f.FeatureLevel, int(feature.Oldest), int(feature.Newest))

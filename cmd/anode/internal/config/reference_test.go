@@ -33,7 +33,7 @@ var settings = map[string][][2]string{
 		{"memory-limit", "the [memory](operations.md#memory) that the node may use, at least " + spelled(size(minMemory)) + ". 0 is [the limit of its cgroup, or its share of the machine](operations.md#the-default-limit)"},
 		{"watch-history", "how much of its latest changes each shard keeps for [watches](client.md#watches): " + between(size(minHistory), size(maxHistory))},
 		{"stop-wait", "how long a [stopping node](operations.md#stop-a-node-or-a-cluster) waits if the stop would lose data, at most " + spelled(maxStopWait)},
-		{"feature-level", "the newest feature level that the shards may use, to keep a [downgrade](upgrading.md#downgrade) possible. It is 17 or 18; 0 is the newest level that the binary knows"},
+		{"feature-level", "the newest feature level that the shards may use, to keep a [downgrade](upgrading.md#downgrade) possible. It is 18; 0 is the newest level that the binary knows"},
 	},
 	"access": {
 		{"key-file", "the file with the cluster's [keys](operations.md#keys). Without it, everybody who reaches a node can read and write, so the node starts only on loopback, or with `encryption: off`"},
