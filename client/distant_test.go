@@ -104,23 +104,27 @@ func (d *distant) start(addrs [][]wire.Addr, g wire.ShardID, self wire.ReplicaID
 	disk, conn, n := &replica.MemoryDisk{}, d.listen(addrs[g][self]), len(addrs[g])
 	promise, err := replica.Boot(disk, paxos.Promise{Cluster: 77, Group: g, Replica: self})
 	d.must(err)
-	core, err := paxos.New(paxos.Config{
-		Cluster: 77, Group: g, Self: self, Replicas: n, Timing: paxos.DefaultTiming(), Limits: paxos.DefaultLimits(), Journal: true,
-		AwaitSync: d.disks != nil, HoldsReplies: true,
-		Levels: paxos.Levels{Known: feature.Newest, Allowed: feature.Newest},
-		Rand:   rand.New(rand.NewSource(int64(self))),
-	}, promise, clock())
-	d.must(err)
-	engine := engine.New(core, participant.Config{Shard: g, Map: d.topology.Map},
-		leader.Config{Replicas: func(wire.ShardID) int { return n }, Early: func() bool { return true }, RecoverAfter: wire.Duration(d.transactionTimeout)})
-	var journal replica.Journal = &promptJournal{wake: conn.Wake}
-	if d.disks != nil {
-		journal = &syncJournal{promptJournal: promptJournal{wake: conn.Wake}, takes: d.disks[hostOf(conn.Local())]}
-	}
-	loop := replica.NewLoop(replica.New(replica.Config{
+	cfg := replica.Config{
 		Cluster: 77, Shard: g, Self: self, Peers: addrs[g], Shards: addrs, Keys: distantKeys, ProofKey: distantKeys.Replica,
-		DatagramBytes: 1400, Journal: journal, AwaitSync: d.disks != nil,
-	}, engine, disk, replica.UserSpace{}), conn, virtualClock{d.ahead[g]})
+		DatagramBytes: 1400, Durability: replica.Async, Journal: &promptJournal{wake: conn.Wake},
+	}
+	if d.disks != nil {
+		cfg.Durability = replica.Sync
+		cfg.Journal = &syncJournal{promptJournal: promptJournal{wake: conn.Wake}, takes: d.disks[hostOf(conn.Local())]}
+	}
+	r, err := engine.NewReplica(engine.Parts{Config: cfg, Disk: disk, Promise: promise, Configure: func() engine.Config {
+		return engine.Config{
+			Paxos: paxos.Config{
+				Timing: paxos.DefaultTiming(), Limits: paxos.DefaultLimits(),
+				Levels: paxos.Levels{Known: feature.Newest, Allowed: feature.Newest}, Rand: rand.New(rand.NewSource(int64(self))),
+			},
+			Shard:  participant.Config{Shard: g, Map: d.topology.Map},
+			Leader: leader.Config{Replicas: func(wire.ShardID) int { return n }, Early: func() bool { return true }, RecoverAfter: wire.Duration(d.transactionTimeout)},
+			Now:    clock(),
+		}
+	}})
+	d.must(err)
+	loop := replica.NewLoop(r, conn, virtualClock{d.ahead[g]})
 	ctx, stop := context.WithCancel(context.Background())
 	d.t.Cleanup(stop)
 	d.wg.Go(func() {
@@ -220,10 +224,10 @@ func (j *promptJournal) WriteNow() {
 	j.wake()
 }
 
-func (j *promptJournal) Durable() (wire.View, wire.Op) { return j.view, j.op }
-func (j *promptJournal) OnDisk() (wire.View, wire.Op)  { return j.diskView, j.diskOp }
-func (*promptJournal) Lags() bool                      { return false }
-func (*promptJournal) SetPinned(uint64)                {}
+func (*promptJournal) Positions() (end, saved uint64) { return 0, 0 }
+func (j *promptJournal) OnDisk() (wire.View, wire.Op) { return j.diskView, j.diskOp }
+func (*promptJournal) Lags() bool                     { return false }
+func (*promptJournal) SetPinned(uint64)               {}
 
 // syncJournal begins to write everything at once, and takes some time for that.
 type syncJournal struct {
@@ -260,8 +264,7 @@ func (j *syncJournal) OnDisk() (wire.View, wire.Op) {
 	return j.saved.view, j.saved.op
 }
 
-func (j *syncJournal) Durable() (wire.View, wire.Op) { return j.OnDisk() }
-func (*syncJournal) WriteNow()                       {}
+func (*syncJournal) WriteNow() {}
 
 // delayed is a connection whose datagrams arrive in order, after half a round trip.
 type delayed struct {

@@ -130,16 +130,9 @@ func (s *hosted) boot() {
 		panic(err)
 	}
 	saved, state := s.journal.load(!s.lost)
-	e, err := s.newEngine(promise, saved, state)
-	if err != nil {
-		panic(err)
-	}
 	cfg := replica.Config{
 		Cluster: s.c.clusterID(), Shard: s.shard, DatagramBytes: s.c.plan.datagramBytes(),
-		NewEngine: func(p paxos.Promise) (replica.Engine, error) {
-			return s.newEngine(p, nil, engine.NewSaved(s.shardConfig(), s.levels().Known))
-		},
-		Offloads: s.c.plan.Kernel.Offloads, AwaitSync: s.c.plan.AwaitSync,
+		Offloads: s.c.plan.Kernel.Offloads, Durability: s.c.plan.durability(),
 		Forgot:  func() { s.c.w.fail("%v: gives up its state, and no disk has lied", s) },
 		Differs: func() { s.c.w.fail("%v: finds that its state differs, and no disk has lied", s) },
 	}
@@ -165,7 +158,13 @@ func (s *hosted) boot() {
 			cfg.PinDir, cfg.LossWindow = "pinned", s.c.plan.lossWindow()
 		}
 	}
-	s.replica = replica.New(cfg, e, &s.disk, s.openOffload())
+	s.replica, err = engine.NewReplica(engine.Parts{
+		Config: cfg, Disk: &s.disk, Promise: promise, Log: saved, State: state, Configure: s.engineConfig, Started: s.started,
+		OpenOffload: func(replica.Config) (replica.Offload, error) { return s.openOffload(), nil },
+	})
+	if err != nil {
+		panic(err)
+	}
 	s.starts++
 	s.inbox, s.planned, s.alarmAt = nil, false, 0
 	s.plan(0)
@@ -186,20 +185,17 @@ func (s *hosted) levels() paxos.Levels {
 	return paxos.Levels{Known: known, Allowed: s.c.plan.allowed(known)}
 }
 
-// newEngine starts a new incarnation of the replica from the promise on disk, and from the saved
-// log if there is one.
-func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state *engine.Saved) (replica.Engine, error) {
+// engineConfig returns the configuration for the next engine of the replica.
+func (s *hosted) engineConfig() engine.Config {
 	coldStart := wire.Duration(0)
 	if s.c.plan.async() {
 		coldStart = coldStartAfter
 	}
 	cfg := paxos.Config{
-		Cluster: s.c.clusterID(), Group: s.shard, Self: s.self, Replicas: s.c.plan.Replicas,
 		Timing: s.c.plan.timing(), Limits: s.c.plan.limits(), Layout: s.c.topology.Digest(), Levels: s.levels(),
-		Rand:    rand.New(rand.NewSource(s.c.w.rand.Int63())),
-		Journal: s.c.plan.Journal, AwaitSync: s.c.plan.AwaitSync, HoldsReplies: true, Saved: saved, ColdStart: coldStart,
+		Rand: rand.New(rand.NewSource(s.c.w.rand.Int63())), ColdStart: coldStart,
 	}
-	if cfg.Journal {
+	if s.c.plan.Journal {
 		cfg.Archive = &archive{journal: &s.journal}
 	}
 	leading := leader.Config{
@@ -220,23 +216,24 @@ func (s *hosted) newEngine(promise paxos.Promise, saved *paxos.SavedState, state
 		fixed := metadata.New(&s.c.topology)
 		leading.Metadata, leading.Publish = func() *metadata.Metadata { return &fixed }, func(func(*metadata.Metadata) bool) {}
 	}
-	core, err := paxos.New(cfg, promise, s.host.clock.read(s.c.w.now).Now)
-	if err != nil {
-		return nil, err
-	}
+	return engine.Config{Paxos: cfg, Shard: s.shardConfig(), Leader: leading, Now: s.host.clock.read(s.c.w.now).Now}
+}
+
+// started begins to observe a new engine of the replica.
+func (s *hosted) started(e *engine.Engine, promise paxos.Promise) replica.Engine {
 	if s.engine != nil {
 		s.countRecoveries()
 	}
-	s.engine = engine.Resume(core, state, leading)
+	s.engine = e
 	if s.c.plan.Space {
 		engine.Space(s.host.space).Limit(s.engine)
 	}
 	s.checked, s.seen = 0, replica.State{}
-	if status := core.State().Status; status == paxos.Normal || status == paxos.Changing {
+	if status := e.State().Status; status == paxos.Normal || status == paxos.Changing {
 		s.seen.Status = status // it continues from its saved log
 	}
 	s.promised, s.served = promise.View, s.c.views[s.shard]
-	return s.step(s.engine), nil
+	return s.step(e)
 }
 
 // kill stops the replica without notice.

@@ -255,15 +255,15 @@ func (j *journal) write(n int) {
 	j.waiting = j.waiting[n:]
 }
 
-// Durable implements [replica.Journal].
-func (j *journal) Durable() (wire.View, wire.Op) {
+// OnDisk implements [replica.Journal].
+func (j *journal) OnDisk() (wire.View, wire.Op) {
 	if j.disk.replaced {
 		return 0, 0
 	}
 	return j.disk.view, j.disk.last()
 }
 
-// Positions implements [replica.SyncJournal].
+// Positions implements [replica.Journal].
 func (j *journal) Positions() (end, saved uint64) {
 	if j.disk.replaced {
 		return j.appended, 0
@@ -397,10 +397,7 @@ func (j *journal) load(complete bool) (*paxos.SavedState, *engine.Saved) {
 	}, state
 }
 
-// OnDisk implements [replica.AsyncJournal].
-func (j *journal) OnDisk() (wire.View, wire.Op) { return j.Durable() }
-
-// WriteNow implements [replica.AsyncJournal]. The write overtakes the one that waits for its time.
+// WriteNow implements [replica.Journal]. The write overtakes the one that waits for its time.
 func (j *journal) WriteNow() {
 	if len(j.waiting) == 0 {
 		return

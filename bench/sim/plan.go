@@ -5,6 +5,7 @@ import (
 
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/shard/replica"
 )
 
 // Plan describes a run. It is drawn from the seed.
@@ -112,6 +113,16 @@ func (p *Plan) drawFive(seed int64) {
 
 // async reports whether a power loss loses what was acknowledged last.
 func (p Plan) async() bool { return p.Journal && !p.AwaitSync }
+
+func (p Plan) durability() replica.Durability {
+	switch {
+	case p.AwaitSync:
+		return replica.Sync
+	case p.Journal:
+		return replica.Async
+	}
+	return replica.Memory
+}
 
 // history returns how long old versions are kept in any case.
 func (p Plan) history() wire.Duration {

@@ -62,18 +62,14 @@ func (e *steppedEngine) SetReadCache(c *readcache.Cache) {
 	e.Engine.SetReadCache(c)
 }
 
-func (e *steppedEngine) Step(t replica.Instant, from wire.Addr, f wire.Frame) {
-	e.StepFrom(t, from, "", f)
-}
-
-func (e *steppedEngine) StepFrom(t replica.Instant, from wire.Addr, node string, f wire.Frame) {
+func (e *steppedEngine) Step(t replica.Instant, from wire.Addr, node string, f wire.Frame) {
 	if f.Kind.FromClient() && e.State().Role.Leads {
 		e.noteRequest(&f)
 	}
 	if f.Kind == wire.KindReadIndexReply {
 		e.probedAt = t.Now
 	}
-	e.Engine.StepFrom(t, from, node, f)
+	e.Engine.Step(t, from, node, f)
 	e.s.between(false)
 }
 

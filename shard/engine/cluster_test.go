@@ -256,7 +256,7 @@ func (n *node) iterate(in []letter) {
 	}
 	n.reportDisk()
 	for _, l := range in {
-		n.engine.StepFrom(t, clientAddr, l.from, l.frame)
+		n.engine.Step(t, clientAddr, l.from, l.frame)
 	}
 	if c.now.Sub(1)%iteration == 0 {
 		n.engine.Tick(t)

@@ -48,11 +48,6 @@ type Engine struct {
 	confirmations confirmations
 }
 
-// New returns the engine of a replica with an empty log.
-func New(core *paxos.Core, shard participant.Config, cfg leader.Config) *Engine {
-	return newEngine(core, participant.New(shard), cfg)
-}
-
 func newEngine(core *paxos.Core, state *participant.State, cfg leader.Config) *Engine {
 	core.SetSummary(func() paxos.Summary {
 		held := state.Store().Stats()
@@ -69,12 +64,8 @@ func newEngine(core *paxos.Core, state *participant.State, cfg leader.Config) *E
 }
 
 // Step passes frames of the own shard to the core, and frames of clients and other shards to the
-// leader.
-func (e *Engine) Step(t replica.Instant, from wire.Addr, f wire.Frame) { e.StepFrom(t, from, "", f) }
-
-// StepFrom is Step for a replica whose members can change. If the frame is from a replica of the
-// own shard, node is the name of the node at its source address, see [paxos.Message].
-func (e *Engine) StepFrom(t replica.Instant, from wire.Addr, node string, f wire.Frame) {
+// leader. node is the name of the sender's node, or empty, see [paxos.Message].
+func (e *Engine) Step(t replica.Instant, from wire.Addr, node string, f wire.Frame) {
 	switch {
 	case e.memory.postpones(t, &f), e.held.add(from, &f):
 	case f.Kind == wire.KindInquiry:
@@ -100,8 +91,8 @@ func (e *Engine) StepFrom(t replica.Instant, from wire.Addr, node string, f wire
 	}
 }
 
-// RefuseClear answers a request in plaintext at a node that serves only logins.
-func (e *Engine) RefuseClear(from wire.Addr, f wire.Frame) {
+// RefusePlaintext answers a request in plaintext at a node that serves only logins.
+func (e *Engine) RefusePlaintext(from wire.Addr, f wire.Frame) {
 	e.leader.RefuseClear(from, f.Kind, f.Body)
 }
 
@@ -172,11 +163,11 @@ func (e *Engine) AcceptLoss(t replica.Instant) error { return e.core.AcceptLoss(
 func (e *Engine) SetPast(p paxos.Past) { e.core.SetPast(p) }
 
 // SetClaim sets the function that a follower calls before it appends an op. See
-// [replica.Offloadable].
+// [replica.Engine].
 func (e *Engine) SetClaim(claim func(wire.Op, []byte) bool) { e.core.SetClaim(claim) }
 
 // SetTake sets the function that a follower calls before it records a proposal. See
-// [replica.Offloadable].
+// [replica.Engine].
 func (e *Engine) SetTake(take func([]wire.Cell) bool) { e.core.SetTake(take) }
 
 // RecordClaimed writes the log to the journal, up to the op that is being claimed.

@@ -288,7 +288,7 @@ func applyGarbage(t *testing.T) string {
 	accept := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, View: s.Promised, Op: s.Last + 1, Chosen: s.Last + 1, Incarnation: s.Incarnation}, Body: []byte("garbage")}
 	var reported uint64
 	follower.engine.OnAlarm(func(total uint64) { reported += total })
-	follower.engine.Step(g.instant(), addrOf(0), accept)
+	follower.engine.Step(g.instant(), addrOf(0), "", accept)
 	follower.engine.Ready(g.instant())
 	if got := follower.engine.Transactions().Alarms; got != 1 || reported != 1 || follower.engine.State().Applied != accept.Op {
 		return fmt.Sprintf("%d alarms, %d reported, after op %d", got, reported, follower.engine.State().Applied)

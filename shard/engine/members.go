@@ -69,7 +69,7 @@ func (e *Engine) resume(t replica.Instant) {
 	e.held = heldRequests{}
 	for _, r := range list {
 		if r.frame.Kind != wire.KindPropose {
-			e.Step(t, r.from, r.frame)
+			e.Step(t, r.from, "", r.frame)
 		} else if p, ok := wire.ParseProposal(r.frame.Body); ok {
 			e.leader.ProposeFrom(t.Now, wire.Caller{Addr: r.from, Ticket: r.frame.Ticket}, &p, tapir.KeysOf(e.secrets, r.frame.Ticket))
 		}

@@ -47,7 +47,7 @@ func TestNotedIsDroppedOnEnteringAConfiguration(t *testing.T) {
 	c.plan("adb")
 	c.await("a has entered", c.node("a").entered)
 	for _, l := range append([]letter{proposalLetter()}, b.inbox...) {
-		b.engine.StepFrom(c.instant(), clientAddr, l.from, l.frame)
+		b.engine.Step(c.instant(), clientAddr, l.from, l.frame)
 	}
 	if b.engine.Traffic().Recorded != 1 || !b.engine.Core().Ready().Fence {
 		t.Fatalf("b has not recorded the proposal, or is not about to enter:\n%v", c)

@@ -44,7 +44,7 @@ func (j *syncedJournal) Positions() (end, saved uint64) {
 	return end, saved
 }
 
-func (j *syncedJournal) Durable() (wire.View, wire.Op) {
+func (j *syncedJournal) OnDisk() (wire.View, wire.Op) {
 	_, saved := j.Positions()
 	return j.records[saved].view, j.records[saved].op
 }

@@ -79,7 +79,7 @@ func logsForwarded(t *testing.T) wire.Op {
 	ended := participant.Encode(wire.KindSubmit, g.submit(2, 1, "k", "w")) // its client has no session
 	for range 3 {
 		f := wire.Frame{Header: wire.Header{Kind: wire.KindForward, Sender: 1}, Body: ended}
-		leader.engine.Step(g.instant(), g.members[1].addr, f)
+		leader.engine.Step(g.instant(), g.members[1].addr, "", f)
 		g.run(10 * wire.Millisecond)
 	}
 	return leader.engine.State().Last - before

@@ -133,7 +133,7 @@ func (s *Saved) AddStored(to *paxos.JournalRecords, c *seal.Cipher, stored wire.
 // continue from it, because it belongs to a generation that was given up, the log begins empty.
 func Resume(core *paxos.Core, saved *Saved, cfg leader.Config) *Engine {
 	if core.Delivered() != saved.state.Applied() && !core.HoldsCopy() {
-		return New(core, saved.shard, cfg)
+		return newEngine(core, participant.New(saved.shard), cfg)
 	}
 	return newEngine(core, saved.state, cfg)
 }

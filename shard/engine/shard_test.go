@@ -105,36 +105,38 @@ func (g *shard) boot(self wire.ReplicaID, disk replica.Disk, offload replica.Off
 		peers[r] = addrOf(r)
 	}
 	m := &member{g: g, addr: peers[self], disk: disk}
-	newEngine := func(promise paxos.Promise) (replica.Engine, error) {
-		var err error
-		m.engine, err = g.newEngine(self, promise)
-		return counted{m.engine, &m.calls}, err
-	}
 	promise, err := replica.Boot(disk, paxos.Promise{Cluster: theCluster, Group: theShard, Replica: self})
 	if err != nil {
 		g.tb.Fatal(err)
 	}
-	engine, err := newEngine(promise)
+	cfg := replica.Config{
+		Cluster: theCluster, Shard: theShard, Self: self, Peers: peers, Keys: g.keys, ProofKey: proofKey, DatagramBytes: 1400, Secrets: g.secrets,
+	}
+	if g.journals[self] != nil {
+		cfg.Durability, cfg.Journal = replica.Sync, g.journals[self]
+	}
+	m.replica, err = engine.NewReplica(engine.Parts{
+		Config: cfg, Disk: disk, Promise: promise,
+		Configure: func() engine.Config { return g.engineConfig(self) },
+		Started: func(e *engine.Engine, _ paxos.Promise) replica.Engine {
+			m.engine = e
+			return counted{e, &m.calls}
+		},
+		OpenOffload: func(replica.Config) (replica.Offload, error) { return offload, nil },
+	})
 	if err != nil {
 		g.tb.Fatal(err)
 	}
-	m.replica = replica.New(replica.Config{
-		Cluster: theCluster, Shard: theShard, Self: self, Peers: peers, Keys: g.keys, ProofKey: proofKey, DatagramBytes: 1400, NewEngine: newEngine,
-		Secrets: g.secrets, Journal: g.journals[self], AwaitSync: g.journals[self] != nil,
-	}, engine, disk, offload)
 	return m
 }
 
-func (g *shard) newEngine(self wire.ReplicaID, promise paxos.Promise) (*engine.Engine, error) {
-	core, err := paxos.New(paxos.Config{
-		Cluster: theCluster, Group: theShard, Self: self, Replicas: members,
-		Journal: g.journals[self] != nil, AwaitSync: g.journals[self] != nil, HoldsReplies: true,
-		Timing: paxos.DefaultTiming(), Limits: g.limits, Levels: g.levels[self], Rand: rand.New(rand.NewSource(int64(self))),
-	}, promise, g.now)
-	if err != nil {
-		return nil, err
+func (g *shard) engineConfig(self wire.ReplicaID) engine.Config {
+	return engine.Config{
+		Paxos:  paxos.Config{Timing: paxos.DefaultTiming(), Limits: g.limits, Levels: g.levels[self], Rand: rand.New(rand.NewSource(int64(self)))},
+		Shard:  participant.Config{Map: topology.NewMap(1)},
+		Leader: leader.Config{Early: func() bool { return g.early }},
+		Now:    g.now,
 	}
-	return engine.New(core, participant.Config{Map: topology.NewMap(1)}, leader.Config{Early: func() bool { return g.early }}), nil
 }
 
 // Send delivers datagrams. It makes a member the transport of its own replica.

@@ -64,14 +64,13 @@ func (n *News) First() paxos.Promise {
 	return p
 }
 
-// Configure sets the fields that say who the replica is, and who the other members are.
+// Configure sets the fields that say who the members are, and what the node knows of their past.
 func (n *News) Configure(cfg *paxos.Config) {
-	cfg.Cluster, cfg.Group, cfg.Name, cfg.Layout = wire.ClusterID(n.Metadata.Cluster), n.Shard, n.Name, n.Metadata.Layout
 	past, d := n.forCore(n.Silent)
-	cfg.Past, cfg.Metadata = past, &d
+	cfg.Layout, cfg.Past, cfg.Metadata = n.Metadata.Layout, past, &d
 }
 
-// Locate sets the fields that say where the replicas are.
+// Locate sets the fields that say who the replica is, and where the others are.
 func (n *News) Locate(cfg *replica.Config) {
 	cfg.Cluster, cfg.Shard, cfg.Name = wire.ClusterID(n.Metadata.Cluster), n.Shard, n.Name
 	cfg.Shards, cfg.Nodes = n.Shards, n.Nodes

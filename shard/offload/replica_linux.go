@@ -63,7 +63,7 @@ func Open(d *Device, c replica.Config) (*Replica, error) {
 	}
 	l := &Replica{device: d, key: bpf.Key{Addr: self, Shard: c.Shard}, wake: bpf.WakeOnChosen,
 		journal: c.Journal, pinDir: c.PinDir, headers: headersIPv4}
-	if c.AwaitSync { // the kernel stores nothing
+	if c.Durability == replica.Sync { // the kernel stores nothing
 		l.journal = nil
 	}
 	if self.Addr().Unmap().Is6() {

@@ -6,13 +6,8 @@ import (
 
 	"github.com/anodekv/anode/internal/transport"
 	"github.com/anodekv/anode/internal/wire"
-	"github.com/anodekv/anode/shard/engine"
 	"github.com/anodekv/anode/shard/replica"
 )
-
-var _ interface {
-	Expect(replica.Instant, int) bool
-} = (*engine.Engine)(nil)
 
 // announcer records how many frames its replica had read at each Ready.
 type announcer struct {

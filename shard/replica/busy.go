@@ -21,12 +21,6 @@ type Busy struct {
 	Lasting float64
 }
 
-// yielding is implemented by an engine that slows its background work down for clients.
-type yielding interface {
-	// SetIdle says whether the loop has time to spare.
-	SetIdle(idle bool)
-}
-
 // busyMeter measures a [Busy].
 type busyMeter struct {
 	Busy
@@ -48,11 +42,8 @@ func (m *busyMeter) add(from, to time.Duration) bool {
 
 // worked records the time of an iteration, counted from the start of the loop.
 func (l *Loop) worked(from, to time.Duration) {
-	if !l.busy.add(from, to) {
-		return
-	}
-	if e, ok := l.replica.engine.(yielding); ok {
-		e.SetIdle(l.busy.Share < idleBelow)
+	if ended := l.busy.add(from, to); ended {
+		l.replica.engine.SetIdle(l.busy.Share < idleBelow)
 	}
 }
 

@@ -11,17 +11,15 @@ import (
 
 // listener is an engine that records its input and returns prepared duties.
 type listener struct {
+	replica.NoopEngine
 	heard []wire.Frame
 	say   []replica.CrossShardMessage
 }
 
-func (e *listener) Step(_ replica.Instant, _ wire.Addr, f wire.Frame) { e.heard = append(e.heard, f) }
-func (e *listener) Tick(replica.Instant)                              {}
-func (e *listener) NextDeadline() wire.Time                           { return 0 }
-func (e *listener) State() replica.State                              { return replica.State{} }
-func (*listener) Wall() int64                                         { return 0 }
-func (*listener) Standing() (wire.View, wire.Incarnation)             { return 0, 0 }
-func (*listener) SetRoom(func(wire.Addr, int) bool)                   {}
+func (e *listener) Step(_ replica.Instant, _ wire.Addr, _ string, f wire.Frame) {
+	e.heard = append(e.heard, f)
+}
+
 func (e *listener) Ready(replica.Instant) replica.Ready {
 	r := replica.Ready{CrossShard: e.say}
 	e.say = nil

@@ -43,11 +43,11 @@ type echo struct {
 	pathBytes int
 }
 
-func (e *echo) Step(_ replica.Instant, from wire.Addr, f wire.Frame) {
+func (e *echo) Step(_ replica.Instant, from wire.Addr, _ string, f wire.Frame) {
 	e.replies = append(e.replies, replica.Reply{To: from, Kind: wire.KindReadReply, Body: bytes.Clone(f.Body), Ticket: f.Ticket})
 }
 
-func (e *echo) RefuseClear(from wire.Addr, _ wire.Frame) {
+func (e *echo) RefusePlaintext(from wire.Addr, _ wire.Frame) {
 	e.replies = append(e.replies, replica.Reply{To: from, Kind: wire.KindRefusal})
 }
 

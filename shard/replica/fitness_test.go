@@ -11,7 +11,7 @@ import (
 func TestOnlyALateIterationWithoutWorkIsAStall(t *testing.T) {
 	const ms = wire.Millisecond
 	for work, want := range map[wire.Duration]fitness.Cause{2 * ms: fitness.Processor, 40 * ms: fitness.None} {
-		r := &Replica{fitness: new(fitness.Member)}
+		r := &Replica{fitness: new(fitness.Member), engine: NoopEngine{}}
 		if NewLoop(r, nil, nil); r.processor.read() <= 0 {
 			t.Fatal("the process has used no processor time")
 		}
@@ -34,16 +34,11 @@ type counting struct{ UserSpace }
 
 func (counting) Acks(to []wire.Op) []wire.Op { return append(to, 1, 1, 1) }
 
-// alwaysDue is an engine that never sleeps.
-type alwaysDue struct{ Engine }
-
-func (alwaysDue) NextDeadline() wire.Time { return 0 }
-
 // stallsInTurns stops a leader in each iteration, so that its kernel has counted before it can
 // wait.
 func stallsInTurns() string {
 	const ms = wire.Millisecond
-	r := &Replica{fitness: new(fitness.Member), engine: alwaysDue{}}
+	r := &Replica{fitness: new(fitness.Member), engine: NoopEngine{}}
 	o := &r.offload
 	o.kernel, o.leads, o.extended, o.entered = counting{}, true, 1, make([]wire.Op, 3)
 	r.fitness.Enter(0, fitness.Config{Members: 3, Heartbeat: 10 * ms, Election: 100 * ms})

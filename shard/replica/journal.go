@@ -8,44 +8,42 @@ import (
 	"github.com/anodekv/anode/paxos/times"
 )
 
+// Durability says what an acknowledged write survives.
+type Durability uint8
+
+const (
+	// Memory: the loss of f of the 2f+1 replicas of a shard. There is no journal.
+	Memory Durability = iota
+	// Async: also the end of all processes at once. An entry counts when the journal has it in
+	// shared memory. If all hosts lose power, the loss window is lost.
+	Async
+	// Sync: also a power loss of all hosts. An entry counts when it is on disk.
+	Sync
+)
+
+func (d Durability) String() string {
+	return [...]string{Memory: "memory", Async: "async", Sync: "sync"}[d]
+}
+
 // Journal stores the log of a replica outside of the process. Its methods never wait for a disk.
 type Journal interface {
 	// Append copies the records into the journal. If there is no room, it fails, and is called
 	// again later.
 	Append(*paxos.JournalRecords) error
-	// Durable returns the last view and op that survive the end of the process, and with
-	// Config.AwaitSync also a power loss.
-	Durable() (wire.View, wire.Op)
-	// Lags reports whether a power loss would take more than the loss window. It is not called with
-	// Config.AwaitSync.
+	// OnDisk returns the last view and op that survive a power loss.
+	OnDisk() (wire.View, wire.Op)
+	// Positions returns the end of what was appended, and up to where a start after a power loss
+	// would find it. Unlike OnDisk, it covers proposals, too. With [Sync], the replica needs an
+	// iteration when saved rises.
+	Positions() (end, saved uint64)
+	// WriteNow begins to write what was appended. The replica needs an iteration when that is done.
+	WriteNow()
+	// Lags reports whether a power loss would take more than the loss window. It is called only
+	// with [Async].
 	Lags() bool
 	// SetPinned notes that there may be entries which only the offload has stored, in memory that
 	// outlives the process; 0 means that there are none. The number identifies that memory.
 	SetPinned(number uint64)
-}
-
-// AsyncJournal is implemented by a journal whose entries are durable before they are on disk.
-type AsyncJournal interface {
-	// OnDisk returns the last view and op that survive a power loss.
-	OnDisk() (wire.View, wire.Op)
-	// WriteNow begins to write what was appended. The replica needs an iteration when that is done.
-	WriteNow()
-}
-
-// DiskCounting is implemented by an engine that counts what the disks of its shard hold.
-type DiskCounting interface {
-	// OnDisk reports that the log of a view survives a power loss up to an op. It is not called
-	// with Config.AwaitSync.
-	OnDisk(t Instant, view wire.View, op wire.Op)
-}
-
-// Journaled is implemented by an engine whose log is written to a journal.
-type Journaled interface {
-	// Synced reports that the log of a view is on disk up to an op.
-	Synced(t Instant, view wire.View, op wire.Op)
-	// DiskLags reports whether a power loss would take more than the loss window. As long as it
-	// would, the replica must not acknowledge anything new.
-	DiskLags(t Instant, lags bool)
 }
 
 // record writes the records among the duties to the journal, and reports whether the other duties
@@ -80,49 +78,32 @@ func (r *Replica) append(records *paxos.JournalRecords) error {
 	return nil
 }
 
-// reportSynced tells the engine what is on disk, or whether that is enough.
+// reportSynced tells the engine what is on disk.
 func (r *Replica) reportSynced(t Instant) {
-	e, ok := r.engine.(Journaled)
-	switch {
-	case !ok || r.cfg.Journal == nil:
-	case r.cfg.AwaitSync:
-		view, op := r.cfg.Journal.Durable()
-		e.Synced(t, view, op)
-	default:
-		lags := r.cfg.Journal.Lags()
-		if lags && !r.lags {
-			r.counters.JournalLags++
-		}
-		if r.lags = lags; lags {
-			r.offload.offered &^= OffloadAck
-			if r.offload.armed {
-				r.armOffload(t) // only fences it
-			}
-		}
-		e.DiskLags(t, lags)
-		r.reportOnDisk(t)
+	switch r.cfg.Durability {
+	case Memory:
+	case Async:
+		r.reportLag(t)
+		view, op := r.cfg.Journal.OnDisk()
+		r.engine.OnDisk(t, view, op)
+	case Sync:
+		view, op := r.cfg.Journal.OnDisk()
+		r.engine.Synced(t, view, op)
 	}
 }
 
-// reportOnDisk tells the engine what a power loss would leave.
-func (r *Replica) reportOnDisk(t Instant) {
-	e, ok := r.engine.(DiskCounting)
-	if !ok {
-		return
+// reportLag tells the engine whether the disk is behind by more than the loss window. If it is, the
+// offload stops acknowledging, too.
+func (r *Replica) reportLag(t Instant) {
+	lags := r.cfg.Journal.Lags()
+	if lags && !r.lags {
+		r.counters.JournalLags++
 	}
-	var view wire.View
-	var op wire.Op
-	if j, async := r.cfg.Journal.(AsyncJournal); async {
-		view, op = j.OnDisk()
-	} else {
-		view, op = r.cfg.Journal.Durable()
+	if r.lags = lags; lags {
+		r.offload.offered &^= OffloadAck
+		if r.offload.armed {
+			r.armOffload(t) // only fences it
+		}
 	}
-	e.OnDisk(t, view, op)
-}
-
-// writeNow begins the write that the engine has asked for.
-func (r *Replica) writeNow() {
-	if j, async := r.cfg.Journal.(AsyncJournal); async {
-		j.WriteNow()
-	}
+	r.engine.DiskLags(t, lags)
 }

@@ -20,7 +20,7 @@ const claimedBytes = 3 << 19
 // journal's ring can only pass in parts, while the replica waits for the disk. The offload is armed
 // again when the journal has the entry.
 func (o *offloadState) needsFence(cfg *Config, f *wire.Frame) bool {
-	return len(f.Body) > claimedBytes && o.armed && cfg.Journal != nil && !cfg.AwaitSync
+	return len(f.Body) > claimedBytes && o.armed && cfg.Durability == Async
 }
 
 // roomy is implemented by senders with queues.
@@ -34,13 +34,6 @@ func (r *Replica) hasRoom(to wire.Addr, bytes int) bool {
 	return !ok || conn.HasRoom(to, bytes)
 }
 
-// announcing is implemented by an engine that warns its shard before it handles a large request.
-type announcing interface {
-	// Expect reports whether the engine needs an iteration before it gets a request of so many
-	// bytes.
-	Expect(t Instant, bytes int) bool
-}
-
 // announces reports whether the engine needs an iteration before it gets these datagrams. Even the
 // check of a large frame takes long, so it comes later. Such frames arrive on authenticated
 // connections.
@@ -50,8 +43,8 @@ func (r *Replica) announces(t Instant, in []transport.Datagram) (needed bool) {
 			continue
 		}
 		f, _, _, err := wire.Parse(in[i].Data)
-		if e, ok := r.engine.(announcing); ok && err == nil && (f.Kind.FromClient() || f.Kind == wire.KindLoad) {
-			needed = e.Expect(t, len(f.Body)) || needed
+		if err == nil && (f.Kind.FromClient() || f.Kind == wire.KindLoad) {
+			needed = r.engine.Expect(t, len(f.Body)) || needed
 		}
 	}
 	return needed

@@ -2,21 +2,8 @@ package replica
 
 import (
 	"github.com/anodekv/anode/internal/wire"
-	"github.com/anodekv/anode/paxos/fitness"
 	"github.com/anodekv/anode/paxos/times"
 )
-
-// lenient is implemented by an engine that does not blame others for the time in which it has not
-// run itself.
-type lenient interface {
-	// Late reports by how much an iteration begins after the engine's deadline.
-	Late(t Instant, by wire.Duration)
-}
-
-// judged is implemented by an engine that compares how well the members of its shard would serve.
-type judged interface {
-	Fitness() *fitness.Member
-}
 
 // processorClock measures the processor time of the process. It tells a replica that is late for
 // its work from one that could not run.
@@ -42,9 +29,7 @@ func (c *processorClock) since(now wire.Time) wire.Duration {
 func (r *Replica) reportLate(t Instant) {
 	used := r.processor.since(t.Now)
 	if by := t.Now.Sub(r.dueAt); r.dueAt != 0 && by > times.TickEvery {
-		if e, ok := r.engine.(lenient); ok {
-			e.Late(t, by)
-		}
+		r.engine.Late(t, by)
 		r.fitness.Late(by, used)
 	}
 	r.dueAt = 0

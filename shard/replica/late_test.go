@@ -6,15 +6,8 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/internal/wire"
-	"github.com/anodekv/anode/shard/engine"
 	"github.com/anodekv/anode/shard/replica"
 )
-
-type lenient interface {
-	Late(replica.Instant, wire.Duration)
-}
-
-var _ lenient = (*engine.Engine)(nil)
 
 type punctual struct {
 	listener

@@ -158,7 +158,7 @@ func TestLoopEnds(t *testing.T) {
 
 // fullJournal has room at the third attempt. It is a clock, too, that advances with each reading.
 type fullJournal struct {
-	replica.Journal
+	replica.NoopJournal
 	attempts int
 	now      wire.Time
 }
@@ -220,7 +220,7 @@ func TestNothingIsDroppedWhileAJournalIsFullForAMoment(t *testing.T) {
 		t.Fatal(err)
 	}
 	j := &fullJournal{}
-	r := replica.New(replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0), at(0, 1)}, Journal: j},
+	r := replica.New(replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0), at(0, 1)}, Durability: replica.Async, Journal: j},
 		&proposer{}, &replica.MemoryDisk{}, replica.UserSpace{})
 	sent := 0
 	count := func(datagram []byte) {
@@ -250,7 +250,7 @@ func (e *tickCounter) Tick(replica.Instant) { e.ticks++ }
 // A follower would suspect a leader whose heartbeats it has left in the transport.
 func TestAfterAFullJournalMessagesComeBeforeTheTime(t *testing.T) {
 	e, conn := &tickCounter{}, &busyConn{sent: func([]byte) {}}
-	r := replica.New(replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0), at(0, 1)}, Journal: &fullJournal{}},
+	r := replica.New(replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0), at(0, 1)}, Durability: replica.Async, Journal: &fullJournal{}},
 		e, &replica.MemoryDisk{}, replica.UserSpace{})
 	var now replica.Instant
 	for iteration, want := range []int{1, 1, 1, 2} { // the journal has room in the third iteration

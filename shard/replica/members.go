@@ -8,18 +8,11 @@ import (
 	"github.com/anodekv/anode/paxos"
 )
 
-// Named is implemented by an engine whose members can change. It is used if [Config.Name] is set.
-type Named interface {
-	// Membership returns the present configuration. Ready reports each change.
-	Membership() paxos.Membership
-	// StepFrom is like Step. If the frame is from a replica of the own shard, node is the name of
-	// the node at its source address. The engine then checks the number of the sender itself.
-	StepFrom(t Instant, from wire.Addr, node string, f wire.Frame)
-}
+// membersChange reports whether the members of the shard can change.
+func (c *Config) membersChange() bool { return c.Name != "" }
 
 // membership is what a replica with a [Config.Name] knows of other nodes.
 type membership struct {
-	engine Named // nil without a name
 	paxos.Membership
 	nodeAt map[wire.Addr]string // the inverse of Config.Nodes
 	// left: the engine has ended for good.
@@ -40,7 +33,7 @@ func (r *Replica) Locate(shards [][]wire.Addr) { r.LocateNodes(shards, r.cfg.Nod
 func (r *Replica) LocateNodes(shards [][]wire.Addr, nodes map[string]wire.Addr) {
 	r.cfg.Shards = shards
 	switch {
-	case r.members.engine == nil:
+	case !r.cfg.membersChange():
 		r.setPeers(r.cfg.Self, shards[r.cfg.Shard])
 	case !maps.Equal(nodes, r.cfg.Nodes):
 		r.setNodes(nodes)
@@ -79,19 +72,20 @@ func (r *Replica) fromMember(from wire.Addr, f *wire.Frame) bool {
 func (r *Replica) fromGuest(from wire.Addr, f *wire.Frame) bool {
 	m := &r.members
 	bootstrap := f.Sender != paxos.Guest && m.Self != paxos.Guest && f.View.Epoch().Configuration() == 0 && m.Epoch.Configuration() == 0
-	return m.engine != nil && !bootstrap && m.nodeAt[from] != ""
+	return r.cfg.membersChange() && !bootstrap && m.nodeAt[from] != ""
 }
 
 // step passes a frame to the engine.
 func (r *Replica) step(t Instant, from wire.Addr, f *wire.Frame) {
-	switch m := &r.members; {
-	case m.engine == nil || !f.Kind.FromReplica() || f.Kind.AcrossShards():
-		r.engine.Step(t, from, *f)
+	var node string
+	switch {
+	case !r.cfg.membersChange() || !f.Kind.FromReplica() || f.Kind.AcrossShards():
 	case r.fromMember(from, f):
-		m.engine.StepFrom(t, from, m.Names[f.Sender], *f)
+		node = r.members.Names[f.Sender]
 	default:
-		m.engine.StepFrom(t, from, m.nodeAt[from], *f)
+		node = r.members.nodeAt[from]
 	}
+	r.engine.Step(t, from, node, *f)
 }
 
 // receiver returns the address for a frame to one replica. It is invalid if that is not known.

@@ -21,7 +21,7 @@ type named struct {
 
 func (n *named) Membership() paxos.Membership { return n.members }
 
-func (n *named) StepFrom(_ replica.Instant, _ wire.Addr, node string, _ wire.Frame) {
+func (n *named) Step(_ replica.Instant, _ wire.Addr, node string, _ wire.Frame) {
 	n.note("from " + node)
 }
 
@@ -54,7 +54,8 @@ func nodesAt(hosts ...int) map[string]wire.Addr {
 func memberC(t *testing.T) (n *named, r *replica.Replica, iteration func(...transport.Datagram) string) {
 	n = &named{members: paxos.Membership{Names: []string{"a", "b", "c"}, Self: 2}}
 	r = replica.New(replica.Config{
-		Name: "c", Nodes: nodesAt(0, 1, 2, 3), Journal: n, PinDir: "bpf", Offloads: replica.AllOffloads, DatagramBytes: 1400,
+		Name: "c", Nodes: nodesAt(0, 1, 2, 3), Durability: replica.Async, Journal: notingJournal{f: &n.follower}, PinDir: "bpf",
+		Offloads: replica.AllOffloads, DatagramBytes: 1400,
 		Members: func(m paxos.Membership) { n.note(strings.Join(m.Names, "")) },
 	}, n, &replica.MemoryDisk{}, regrouped{kernel{follower: &n.follower}})
 	iteration = func(in ...transport.Datagram) string {

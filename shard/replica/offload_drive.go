@@ -18,8 +18,6 @@ const drainBatch, drainBytes = 32, 400
 type offloadState struct {
 	// kernel is the offload itself.
 	kernel Offload
-	// engine is the replica's engine, or nil if it cannot be offloaded.
-	engine Offloadable
 	// offered are those of the wanted offloads that the kernel offers.
 	wanted, offered Offloads
 	// armed: the kernel acknowledges for a follower. leads: it counts for a leader. At most one of
@@ -99,7 +97,7 @@ type OffloadStats struct {
 // kernel has acknowledged outlive the process, too, or if it acknowledges none, see ackUntil. It is
 // called in the replica's goroutine.
 func (r *Replica) SetOffloads(wanted Offloads) {
-	if r.cfg.Journal != nil && r.cfg.PinDir == "" && !r.cfg.AwaitSync {
+	if r.cfg.Durability == Async && r.cfg.PinDir == "" {
 		wanted &^= OffloadAck
 	}
 	r.offload.wanted = wanted
@@ -142,11 +140,11 @@ func (r *Replica) readOffload(t Instant) {
 }
 
 // ackUntil returns until when the kernel may acknowledge entries and record proposals; 0 is no
-// limit. With AwaitSync it never may, because it cannot write to the disk. It still confirms reads.
+// limit. With [Sync] it never may, because it cannot write to the disk. It still confirms reads.
 func (cfg *Config) ackUntil(now wire.Time) wire.Time {
 	const longAgo = 1
 	switch {
-	case cfg.AwaitSync:
+	case cfg.Durability == Sync:
 		return longAgo
 	case cfg.LossWindow > 0:
 		return now.Add(cfg.LossWindow)
@@ -187,7 +185,7 @@ func (r *Replica) takeStored(t Instant, f wire.Frame) {
 		r.offload.proof.replies.largest = max(r.offload.proof.replies.largest, len(f.Body))
 		r.offload.stats.KernelCommands += r.offload.countCommands(f.Body)
 	}
-	r.offload.engine.Acked(t, f)
+	r.engine.Acked(t, f)
 }
 
 // claim reports whether user space may append an op. An offload that is exhausted might refuse an
@@ -200,7 +198,7 @@ func (r *Replica) claim(op wire.Op, entry []byte) bool {
 		s.Plain++
 	case r.offload.kernel.Exhausted():
 		return false
-	case r.cfg.Journal != nil && !r.cfg.AwaitSync && r.offload.engine.RecordClaimed(r.append) != nil:
+	case r.cfg.Durability == Async && r.engine.RecordClaimed(r.append) != nil:
 		r.counters.JournalFailures++
 		return false // the leader sends the entry again
 	case !r.offload.kernel.Claim(op):
@@ -265,7 +263,7 @@ func (r *Replica) armOffload(t Instant) {
 	o.reads.use(o.kernel, o.offered)
 	if o.armed {
 		r.fenceOffload(t)
-		if r.cfg.Journal != nil {
+		if r.cfg.Durability != Memory {
 			o.rearm = true // the memory of the entries is used again
 			return
 		}
@@ -277,10 +275,7 @@ func (r *Replica) armOffload(t Instant) {
 		o.leads = false
 	}
 	r.regroupOffload()
-	if o.engine == nil {
-		return
-	}
-	a, may := o.engine.ArmConfig()
+	a, may := r.engine.ArmConfig()
 	switch {
 	case !may, len(r.cfg.Peers) == 1: // a single replica has nothing to offload
 	case a.Leader != r.cfg.Self && o.offered.Has(OffloadAck):
@@ -294,7 +289,7 @@ func (r *Replica) armOffload(t Instant) {
 // startCounting lets the kernel count, from the acknowledgements that the engine knows.
 func (r *Replica) startCounting(a paxos.Arm) {
 	o := &r.offload
-	_, o.entered = r.offload.engine.Acks(o.entered[:0])
+	_, o.entered = r.engine.Acks(o.entered[:0])
 	o.term, o.extended = a, a.Last
 	o.leads = r.started(o.kernel.Lead(a, o.entered))
 	r.setWakeMode(WakeNever)
@@ -364,7 +359,7 @@ func (r *Replica) updateOffload() {
 		return
 	}
 	var last wire.Op
-	last, o.scratch = r.offload.engine.Acks(o.scratch[:0])
+	last, o.scratch = r.engine.Acks(o.scratch[:0])
 	if last > o.extended {
 		o.extended = last
 		o.kernel.Extend(last)
@@ -439,10 +434,10 @@ func (r *Replica) BeforeWait(now wire.Time) wire.Duration {
 
 // ownDiskBehind reports whether a leader waits for its own disk at an op that f followers hold.
 func (r *Replica) ownDiskBehind() bool {
-	if !r.cfg.AwaitSync || r.cfg.Journal == nil {
+	if r.cfg.Durability != Sync {
 		return false
 	}
-	_, own := r.cfg.Journal.Durable()
+	_, own := r.cfg.Journal.OnDisk()
 	return own < r.offload.chosenBy(r.offload.entered)
 }
 

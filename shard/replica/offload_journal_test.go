@@ -12,11 +12,10 @@ import (
 	"github.com/anodekv/anode/shard/replica"
 )
 
-// follower is the engine and the journal of a follower whose kernel has acknowledged op 1 before it
-// is fenced. It notes what happens.
+// follower is the engine of a follower whose kernel has acknowledged op 1 before it is fenced. It
+// notes what happens.
 type follower struct {
 	listener
-	replica.Journal
 	stored bool
 	freed  []wire.Cell // returned with the next records
 	steps  []string
@@ -56,11 +55,8 @@ func (k kernel) Free(cells []wire.Cell) {
 }
 
 func (f *follower) Acked(replica.Instant, wire.Frame)         { f.stored = true }
-func (f *follower) SetTake(func([]wire.Cell) bool)            {}
-func (f *follower) Drained(replica.Instant, wire.Time)        {}
 func (f *follower) SetClaim(claim func(wire.Op, []byte) bool) { f.claim = claim }
 func (f *follower) ArmConfig() (paxos.Arm, bool)              { return paxos.Arm{Leader: 1}, true }
-func (f *follower) Acks(to []wire.Op) (wire.Op, []wire.Op)    { return 0, to }
 
 func (f *follower) RecordClaimed(func(*paxos.JournalRecords) error) error {
 	f.note("record")
@@ -76,15 +72,21 @@ func (f *follower) Ready(replica.Instant) (r replica.Ready) {
 	return r
 }
 
-func (f *follower) Append(*paxos.JournalRecords) error {
-	f.note("append")
+// notingJournal is the journal of a follower.
+type notingJournal struct {
+	replica.NoopJournal
+	f *follower
+}
+
+func (j notingJournal) Append(*paxos.JournalRecords) error {
+	j.f.note("append")
 	return nil
 }
 
 // armable returns a follower with a journal and an offload, and its replica.
 func armable() (*follower, *replica.Replica) {
 	f := &follower{}
-	cfg := replica.Config{Journal: f, PinDir: "bpf", Offloads: replica.AllOffloads, DatagramBytes: 1400}
+	cfg := replica.Config{Durability: replica.Async, Journal: notingJournal{f: f}, PinDir: "bpf", Offloads: replica.AllOffloads, DatagramBytes: 1400}
 	return f, replica.New(cfg, f, &replica.MemoryDisk{}, kernel{follower: f})
 }
 
@@ -138,7 +140,7 @@ func claimExhausted(t *testing.T) string {
 // claiming is a follower that claims and appends each entry.
 type claiming struct{ *follower }
 
-func (f claiming) Step(_ replica.Instant, _ wire.Addr, entry wire.Frame) {
+func (f claiming) Step(_ replica.Instant, _ wire.Addr, _ string, entry wire.Frame) {
 	f.stored = f.claim(entry.Op, entry.Body)
 }
 
@@ -157,7 +159,7 @@ func stepLarge(t *testing.T) string {
 		2 << 20: {"arm", "fence", "append", "arm"},
 	} {
 		f := &follower{}
-		cfg := replica.Config{Journal: f, PinDir: "bpf", Offloads: replica.AllOffloads, DatagramBytes: 1400, Peers: []wire.Addr{at(0, 0), at(0, 1), at(0, 2)}}
+		cfg := replica.Config{Durability: replica.Async, Journal: notingJournal{f: f}, PinDir: "bpf", Offloads: replica.AllOffloads, DatagramBytes: 1400, Peers: []wire.Addr{at(0, 0), at(0, 1), at(0, 2)}}
 		r := replica.New(cfg, claiming{f}, &replica.MemoryDisk{}, kernel{follower: f})
 		entry := wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Sender: 1, Op: 2}, Body: make([]byte, bytes)}
 		data, err := entry.Append(nil)

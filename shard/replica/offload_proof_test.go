@@ -87,7 +87,7 @@ func (h *host) State() (s replica.State) {
 	return s
 }
 
-func (h *host) Step(_ replica.Instant, _ wire.Addr, f wire.Frame) {
+func (h *host) Step(_ replica.Instant, _ wire.Addr, _ string, f wire.Frame) {
 	if f.Kind != wire.KindAccept || f.Op == 0 {
 		h.shard.t.Fatalf("the engine got a frame of a test: %+v", f.Header)
 	}

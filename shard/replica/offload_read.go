@@ -10,12 +10,6 @@ import (
 // The offload read. The engine decides what the kernel may answer. The replica connects the two,
 // ends the answers when it stops serving, and tests the path from the kernel to other hosts.
 
-// caching is implemented by an engine that prepares answers for the kernel.
-type caching interface {
-	// SetReadCache is called before the first step.
-	SetReadCache(*readcache.Cache)
-}
-
 // kernelReads is the state of the offload read.
 type kernelReads struct {
 	cache *readcache.Cache

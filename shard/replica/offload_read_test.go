@@ -78,7 +78,7 @@ func (h *readHost) State() (s replica.State) {
 	return s
 }
 
-func (h *readHost) Step(_ replica.Instant, _ wire.Addr, f wire.Frame) {
+func (h *readHost) Step(_ replica.Instant, _ wire.Addr, _ string, f wire.Frame) {
 	panic(fmt.Sprintf("the engine got a frame of a test: %+v", f.Header))
 }
 

@@ -11,7 +11,7 @@ type Offloads uint8
 
 const (
 	// OffloadAck stores and acknowledges entries for a follower, records proposals and confirms
-	// reads. With Config.AwaitSync it only confirms reads.
+	// reads. With [Sync] it only confirms reads.
 	OffloadAck Offloads = 1 << iota
 	// OffloadBroadcast copies one datagram of a leader to each follower.
 	OffloadBroadcast

@@ -23,13 +23,11 @@ func TestOffloadsAreReadAsTheyAreWritten(t *testing.T) {
 	}
 }
 
-// journal is one that is never written to.
-type journal struct{ replica.Journal }
-
 // For a replica with a journal, the kernel acknowledges only if the entries outlive the process.
 // That is so even when an operator switches all offloads on.
 func TestTheKernelDoesNotAcknowledgePastAJournal(t *testing.T) {
-	for _, c := range []replica.Config{{}, {Journal: journal{}}, {Journal: journal{}, PinDir: "bpf"}} {
+	var j replica.NoopJournal
+	for _, c := range []replica.Config{{}, {Durability: replica.Async, Journal: j}, {Durability: replica.Async, Journal: j, PinDir: "bpf"}} {
 		c.Offloads, c.DatagramBytes = replica.AllOffloads, 1400
 		r := replica.New(c, &listener{}, &replica.MemoryDisk{}, replica.UserSpace{})
 		started := r.Offload().Wanted

@@ -15,16 +15,9 @@ const (
 	ethernetMTU = 1500
 )
 
-// batching is implemented by an engine that fits its batches to the network.
-type batching interface {
-	// SetPathBytes is like that of paxos.Core.
-	SetPathBytes(bytes int)
-}
-
 // watchPaths keeps the paths to the other members probed, and tells the engine what they carry.
 func (r *Replica) watchPaths(now wire.Time) {
-	engine, ok := r.engine.(batching)
-	if !ok || now < r.pathsAt {
+	if now < r.pathsAt {
 		return
 	}
 	r.pathsAt = now.Add(pathsEvery)
@@ -34,11 +27,11 @@ func (r *Replica) watchPaths(now wire.Time) {
 	}
 	switch bytes := r.pathBytes(0); {
 	case bytes >= r.cfg.DatagramBytes:
-		engine.SetPathBytes(0)
+		r.engine.SetPathBytes(0)
 	case bytes < ethernetMTU:
-		engine.SetPathBytes(min(bytes, transport.LimitBytes) - added)
+		r.engine.SetPathBytes(min(bytes, transport.LimitBytes) - added)
 	default:
-		engine.SetPathBytes(bytes - added)
+		r.engine.SetPathBytes(bytes - added)
 	}
 }
 

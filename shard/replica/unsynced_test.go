@@ -12,7 +12,7 @@ import (
 
 // positioned is a journal with one record, which its disk has if saved is 1.
 type positioned struct {
-	replica.Journal
+	replica.NoopJournal
 	saved uint64
 }
 
@@ -28,7 +28,7 @@ func heldOverAChange(t *testing.T) string {
 	for want, members := range []*paxos.Membership{{Epoch: 1, Names: []string{"c", "b", "d"}}, nil} {
 		n := &named{members: paxos.Membership{Names: []string{"a", "b", "c"}, Self: 2}}
 		j, out := &positioned{}, &post{}
-		cfg := replica.Config{Name: "c", Nodes: nodesAt(0, 1, 2, 3), Journal: j, AwaitSync: true, DatagramBytes: 1400}
+		cfg := replica.Config{Name: "c", Nodes: nodesAt(0, 1, 2, 3), Durability: replica.Sync, Journal: j, DatagramBytes: 1400}
 		r := replica.New(cfg, n, &replica.MemoryDisk{}, replica.UserSpace{})
 		for _, ready := range []replica.Ready{{Replies: []replica.Reply{{To: at(0, 9), Kind: wire.KindNoted}}}, {Members: members}} {
 			n.next = ready
@@ -57,7 +57,7 @@ func TestWithSyncTheKernelOnlyConfirms(t *testing.T) {
 
 func armWithSync(t *testing.T) string {
 	f := &follower{}
-	cfg := replica.Config{Journal: f, AwaitSync: true, Offloads: replica.AllOffloads, DatagramBytes: 1400}
+	cfg := replica.Config{Durability: replica.Sync, Journal: notingJournal{f: f}, Offloads: replica.AllOffloads, DatagramBytes: 1400}
 	r := replica.New(cfg, f, &replica.MemoryDisk{}, limitedKernel{kernel{follower: f}})
 	if err := r.Step(replica.Instant{Now: 1000}, nil, &post{}); err != nil {
 		t.Fatal(err)

@@ -88,17 +88,10 @@ func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64
 	if err != nil {
 		return nil, err
 	}
-	machine, err := n.newEngine(s, promise, share, saved, state)
-	if err != nil {
-		return nil, err
-	}
-	members := machine.Membership()
+	var members paxos.Membership // the last ones that were logged
 	cfg := replica.Config{
 		Secrets: n.frameSecrets(), LoginsOnly: n.cfg.Encryption == wire.EncryptionRequired,
 		Keys: n.keys(), ProofKey: n.proofKey, DatagramBytes: n.cfg.DatagramBytes,
-		NewEngine: func(p paxos.Promise) (replica.Engine, error) {
-			return n.newEngine(s, p, share, nil, engine.NewSaved(n.shardConfig(id), feature.Newest))
-		},
 		Members:     func(m paxos.Membership) { n.membersChanged(id, &members, m) },
 		Lost:        func(s replica.State) { n.lost(id, s) },
 		Forgot:      func() { n.journals.forgot(id) },
@@ -107,7 +100,7 @@ func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64
 		OtherLayout: func(other wire.ReplicaID) { n.disagrees(n.place(id), other) },
 		Misplaced:   func(who wire.ReplicaID, from wire.Addr) { n.misplaced(n.place(id), who, from) },
 		DiskFails:   func(err error) { n.diskFails(n.place(id), err) },
-		ClockSet:    n.clockSet, AwaitSync: n.cfg.Durability == Sync,
+		ClockSet:    n.clockSet, Durability: n.cfg.Durability,
 		Offloads: n.cfg.Offload.Offloads(), Clock: n.cfg.Clock,
 		Loses: n.cfg.Loses, Cuts: n.cfg.Cuts,
 	}
@@ -122,12 +115,16 @@ func (n *Node) newReplica(run context.Context, s *hosted, share func(taken int64
 		cfg.PinDir, cfg.LossWindow = s.pinDir, wire.Duration(n.cfg.LossWindow)
 		cfg.ShortOfSpace = func() bool { return n.space.low() || s.space.dead.Load() }
 	}
-	kernel, err := n.offloads.ofReplica(s, cfg)
-	if err != nil {
-		return nil, err
-	}
 	s.promises.Disk = s.disk
-	return replica.New(cfg, machine, &s.promises, kernel), nil
+	maker := engineMaker{n, s, share}
+	r, err := engine.NewReplica(engine.Parts{
+		Config: cfg, Disk: &s.promises, Promise: promise, Log: saved, State: state, Configure: maker.configure, Started: maker.started,
+		OpenOffload: func(cfg replica.Config) (replica.Offload, error) { return n.offloads.ofReplica(s, cfg) },
+	})
+	if err == nil {
+		members = r.Engine().Membership()
+	}
+	return r, err
 }
 
 // membersChanged logs a replica's new configuration, and publishes one that has begun. last is the
@@ -180,25 +177,43 @@ func (n *Node) clockSet(by wire.Duration) {
 	}
 }
 
-// newEngine returns the engine of a replica that starts from a promise, and perhaps from a saved
-// state.
-func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int64) (limit int64),
-	saved *paxos.SavedState, state *engine.Saved) (*engine.Engine, error) {
-	id, seed, v := s.Shard, drawNumber(), n.view()
-	cfg := paxos.Config{
-		Timing: n.cfg.Timing, Limits: n.limits(), Saved: saved, Rand: rand.New(rand.NewSource(int64(seed))),
-		Journal: n.cfg.Durability != Memory, AwaitSync: n.cfg.Durability == Sync, HoldsReplies: true, ColdStart: n.cfg.coldStart(s.journal),
-		Levels: paxos.Levels{Known: feature.Newest, Allowed: n.cfg.FeatureLevel},
+// engineMaker configures each engine of one replica, and connects it to the node.
+type engineMaker struct {
+	node    *Node
+	replica *hosted
+	share   func(taken int64) (limit int64) // see [engine.Engine.SetMemory]
+}
+
+func (m engineMaker) configure() engine.Config {
+	n, s := m.node, m.replica
+	id, seed := s.Shard, drawNumber()
+	cfg := engine.Config{
+		Paxos: paxos.Config{
+			Timing: n.cfg.Timing, Limits: n.limits(), Rand: rand.New(rand.NewSource(int64(seed))), ColdStart: n.cfg.coldStart(s.journal),
+			Levels: paxos.Levels{Known: feature.Newest, Allowed: n.cfg.FeatureLevel},
+		},
+		Shard: n.shardConfig(id),
+		Leader: leader.Config{
+			Replicas:     func(g wire.ShardID) int { return n.topology().Replicas(topology.ID(g)) },
+			Rand:         randv2.New(randv2.NewPCG(seed, 0)),
+			RecoverAfter: wire.Duration(n.cfg.RecoverAfter), SessionTimeout: wire.Duration(n.cfg.SessionTimeout), History: n.cfg.history(),
+			Metadata: func() *metadata.Metadata { return &n.view().Metadata }, Publish: n.entries.publish,
+			HeardOfPlan: n.entries.slotsPlanned,
+			Early:       n.fastCommits.Load, Users: &n.users, Audit: func(e perm.Event) { n.auditEvent(id, &e) },
+			GateChanged: n.status.refresh,
+		},
+		Now: n.cfg.Clock.Now().Now,
 	}
 	if s.journal != nil {
-		cfg.Archive = s.journal.Archive()
+		cfg.Paxos.Archive = s.journal.Archive()
 	}
-	news := n.entries.news(v, id)
-	news.Configure(&cfg)
-	core, err := paxos.New(cfg, promise, n.cfg.Clock.Now().Now)
-	if err != nil {
-		return nil, err
-	}
+	news := n.entries.news(n.view(), id)
+	news.Configure(&cfg.Paxos)
+	return cfg
+}
+
+// logStart logs that a replica has a new engine.
+func logStart(log *slog.Logger, id topology.ID, core *paxos.Core, promise *paxos.Promise) {
 	message, about := "replica starts", []any{"shard", uint32(id)}
 	if core.State().Status == paxos.Recovering {
 		message = "recovery starts: the replica copies its data from the other members"
@@ -208,28 +223,25 @@ func (n *Node) newEngine(s *hosted, promise paxos.Promise, share func(taken int6
 	} else {
 		about = append(about, "replica", int(self))
 	}
-	n.cfg.Log.Info(message, append(about, "incarnation", promise.Incarnation, "generation", promise.Formation.Epoch.Generation())...)
-	machine := engine.Resume(core, state, leader.Config{
-		Replicas:     func(g wire.ShardID) int { return n.topology().Replicas(topology.ID(g)) },
-		Rand:         randv2.New(randv2.NewPCG(seed, 0)),
-		RecoverAfter: wire.Duration(n.cfg.RecoverAfter), SessionTimeout: wire.Duration(n.cfg.SessionTimeout), History: n.cfg.history(),
-		Metadata: func() *metadata.Metadata { return &n.view().Metadata }, Publish: n.entries.publish,
-		HeardOfPlan: n.entries.slotsPlanned,
-		Early:       n.fastCommits.Load, Users: &n.users, Audit: func(e perm.Event) { n.auditEvent(id, &e) },
-		GateChanged: n.status.refresh,
-	})
+	log.Info(message, append(about, "incarnation", promise.Incarnation, "generation", promise.Formation.Epoch.Generation())...)
+}
+
+// started connects a new engine to the node's journal, memory limit and log.
+func (m engineMaker) started(machine *engine.Engine, promise paxos.Promise) replica.Engine {
+	n, s, id := m.node, m.replica, m.replica.Shard
+	logStart(n.cfg.Log, id, machine.Core(), &promise)
 	if s.journal != nil {
 		machine.SetJournal(s.journal.HasState)
 		n.space.of(s).Limit(machine)
 	}
-	machine.SetMemory(share, v.Metadata.Shard(news.Shard).Members)
+	machine.SetMemory(m.share, n.view().Metadata.Shard(wire.ShardID(id)).Members)
 	n.copyRejected(id, "", nil)
 	machine.OnDamage(func(err error) { s.noteDamage(err) }, func(source string, err error) { n.copyRejected(id, source, err) })
 	machine.OnAlarm(func(total uint64) {
 		n.cfg.Log.Error("outcomes of transactions contradict the log, or entries cannot be decoded: this is a bug or a forgery; "+
 			"keep the logs of all nodes, and report it", "shard", uint32(id), "count", total)
 	})
-	return machine, nil
+	return machine
 }
 
 // shardConfig returns the configuration of a replica's state.

@@ -96,23 +96,34 @@ func (m *member) boot() {
 	c, peers := m.c, addresses[m.id]
 	promise, err := replica.Boot(&m.disk, paxos.Promise{Cluster: clusterID, Group: m.id, Replica: m.self})
 	must(c.t, err)
-	limits := paxos.DefaultLimits()
-	limits.KeepBytes = 16 << 10
-	core, err := paxos.New(paxos.Config{
-		Cluster: clusterID, Group: m.id, Self: m.self, Replicas: len(peers), Timing: paxos.DefaultTiming(), Limits: limits,
-		Levels: paxos.Levels{Known: feature.Newest, Allowed: feature.Newest}, Rand: rand.New(rand.NewSource(int64(m.self))),
-	}, promise, c.now)
-	must(c.t, err)
-	m.engine = engine.New(core, m.shard(), leader.Config{
-		Replicas: func(g wire.ShardID) int { return len(c.metadata.Shard(g).Members) },
-		Metadata: func() *metadata.Metadata { return &c.metadata },
-		Publish:  func(update func(*metadata.Metadata) bool) { update(&c.metadata) },
-		// Old versions stay, as in a large shard.
-		Retention: retention, GarbageBytes: 1 << 30, SessionTimeout: sessionTimeout, BatchBytes: 256 << 10,
+	m.replica, err = engine.NewReplica(engine.Parts{
+		Config: replica.Config{
+			Cluster: clusterID, Shard: m.id, Self: m.self, Peers: peers, Shards: addresses, Keys: keys, ProofKey: proofKey, DatagramBytes: 1400,
+		},
+		Disk: &m.disk, Promise: promise, Configure: m.engineConfig,
 	})
-	m.replica = replica.New(replica.Config{
-		Cluster: clusterID, Shard: m.id, Self: m.self, Peers: peers, Shards: addresses, Keys: keys, ProofKey: proofKey, DatagramBytes: 1400,
-	}, m.engine, &m.disk, replica.UserSpace{})
+	must(c.t, err)
+	m.engine = m.replica.Engine().(*engine.Engine)
+}
+
+func (m *member) engineConfig() engine.Config {
+	c, limits := m.c, paxos.DefaultLimits()
+	limits.KeepBytes = 16 << 10
+	return engine.Config{
+		Paxos: paxos.Config{
+			Timing: paxos.DefaultTiming(), Limits: limits,
+			Levels: paxos.Levels{Known: feature.Newest, Allowed: feature.Newest}, Rand: rand.New(rand.NewSource(int64(m.self))),
+		},
+		Shard: m.shard(),
+		Leader: leader.Config{
+			Replicas: func(g wire.ShardID) int { return len(c.metadata.Shard(g).Members) },
+			Metadata: func() *metadata.Metadata { return &c.metadata },
+			Publish:  func(update func(*metadata.Metadata) bool) { update(&c.metadata) },
+			// Old versions stay, as in a large shard.
+			Retention: retention, GarbageBytes: 1 << 30, SessionTimeout: sessionTimeout, BatchBytes: 256 << 10,
+		},
+		Now: c.now,
+	}
 }
 
 func (m *member) shard() participant.Config {

@@ -5,12 +5,6 @@ import (
 	"github.com/anodekv/anode/internal/wire/seal"
 )
 
-// refusing is implemented by an engine that can tell a client why it is not served.
-type refusing interface {
-	// RefuseClear answers a request in plaintext, and changes nothing.
-	RefuseClear(from wire.Addr, f wire.Frame)
-}
-
 // servesPlaintext counts a request in plaintext from a proved address, and reports whether to serve
 // it.
 func (r *Replica) servesPlaintext(from wire.Addr, f *wire.Frame) bool {
@@ -19,9 +13,9 @@ func (r *Replica) servesPlaintext(from wire.Addr, f *wire.Frame) bool {
 		return true
 	}
 	r.counters.ClearRefused++
-	if engine, ok := r.engine.(refusing); ok && f.Kind != wire.KindPropose && f.Kind != wire.KindConfirm { // the leader gets a request, too
+	if f.Kind != wire.KindPropose && f.Kind != wire.KindConfirm { // the leader gets a request, too
 		unwrapRead(f)
-		engine.RefuseClear(from, *f)
+		r.engine.RefusePlaintext(from, *f)
 	}
 	return false
 }
