@@ -64,7 +64,7 @@ encryption: required
 
 # With durability: memory, a node that receives SIGTERM waits for other nodes if a shard
 # would lose its data. This limits the wait.
-# stop-wait: 60s
+# stop-wait: 1m
 
 # heartbeat: 10ms
 # election-timeout: 100ms   # a new leader is elected if the old one is silent for this long

@@ -55,12 +55,10 @@ func LoadAdmin(path string, flag []string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var f struct {
-		Admin listener `key:"admin"`
-	}
-	s.decode(&f, defaults())
-	addrs, err := AdminAddresses(parse.List(string(f.Admin)))
-	if f.Admin == AdminOff || f.Admin == "" {
+	written := listener(admin.DefaultAddr)
+	s.read("admin", &written)
+	addrs, err := AdminAddresses(parse.List(string(written)))
+	if written == AdminOff || written == "" {
 		err = errors.New("admin is off: set --admin to the address of another node")
 	}
 	s.join(err)

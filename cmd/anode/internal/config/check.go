@@ -11,53 +11,18 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/internal/feature"
-	"github.com/anodekv/anode/internal/transport"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// Limits of the settings.
+// Limits that several checks share. The others are in [settings].
 const (
 	// MaxShards: the metadata of the cluster must fit one frame.
 	MaxShards = 4096
-	// minHeartbeat is how often replicas read the clock.
-	minHeartbeat = 2 * time.Millisecond
 	// maxElection limits how long a shard can be without a leader.
 	maxElection = time.Minute
-	// minTransactionTimeout is longer than a commit takes. Otherwise shards would ask each other
-	// about every transaction.
-	minTransactionTimeout = 10 * time.Millisecond
-	maxTransactionTimeout = time.Minute
-	// minSession is the shortest timeout that clients work with. maxSession limits the memory of
-	// sessions.
-	minSession = time.Minute
-	maxSession = 24 * time.Hour
-	// Real clocks drift by more than minDrift and by less than maxDrift.
-	minDrift ppm = 1
-	maxDrift ppm = 100_000
-	// minBatchBytes has room for two or three small commands.
-	minBatchBytes = 256
-	// maxWindow is what the receive buffer of a follower holds.
-	maxWindow = 4096
-	// maxBatchCommands is more than fit in a batch.
-	maxBatchCommands = 1 << 20
-	// minHistory takes the largest value. With more than maxHistory, snapshots delay a replica.
-	minHistory = 2 << 20
-	maxHistory = 4 << 30
-	// minMemory is enough for a node with little data. maxMemory is more than any machine has.
-	minMemory = 128 << 20
-	maxMemory = 1 << 50
-	// minDatagramBytes is what every host must accept in one packet (RFC 1122).
-	minDatagramBytes = 576
-	maxPort          = 65535
-	// defaultStopWait is enough for nodes with some gigabytes to recover one after the other. The
-	// systemd unit and the compose file allow more than the node's wait.
-	defaultStopWait = time.Minute
-	maxStopWait     = time.Hour
-	// minLossWindow has room for a few synced writes of a usual disk.
-	minLossWindow = 20 * time.Millisecond
-	maxLossWindow = time.Minute
+	maxPort     = 65535
 )
 
 // mistakes collects all mistakes of a file.
@@ -126,23 +91,13 @@ func (f *File) check() (m mistakes) {
 	if !f.joins() && f.stored == nil {
 		f.checkLayout(&m)
 	}
-	inside(&m, "heartbeat", f.Heartbeat, minHeartbeat, maxElection/2)
+	for i := range settings {
+		settings[i].checkRange(f, &m)
+	}
 	inside(&m, "election-timeout", f.Election, 2*f.Heartbeat, maxElection)
 	f.checkLease(&m)
-	if f.RecoverAfter != 0 {
-		inside(&m, "transaction-timeout", f.RecoverAfter, minTransactionTimeout, maxTransactionTimeout)
-	}
-	if f.Session != 0 {
-		inside(&m, "session-timeout", f.Session, minSession, maxSession)
-	}
-	inside(&m, "window", f.Window, 1, maxWindow)
-	inside(&m, "batch-commands", f.BatchCommands, 0, maxBatchCommands)
-	f.checkBytes(&m)
-	inside(&m, "stop-wait", f.StopWait, 0, maxStopWait)
-	inside(&m, "loss-window", f.LossWindow, minLossWindow, maxLossWindow)
-	inside(&m, "watch-history", f.WatchHistory, minHistory, maxHistory)
-	if f.MemoryLimit != 0 {
-		inside(&m, "memory-limit", f.MemoryLimit, minMemory, maxMemory)
+	if room := f.DatagramBytes - wire.HeaderSize; f.DatagramBytes != 0 && f.BatchBytes > room {
+		m.add("batch-bytes is %d: a datagram of %d has room for %d", f.BatchBytes, f.DatagramBytes, room)
 	}
 	if 0 < f.FeatureLevel && f.FeatureLevel < int(feature.Oldest) {
 		m.add("feature-level is %d, and shards serve only from level %d on: remove the line, before a rolling upgrade on all nodes. "+
@@ -180,7 +135,6 @@ func (f *File) checkLease(m *mistakes) {
 		m.add("lease is %v: choose at least %v, two heartbeats, and less than %v, the election timeout; or 0 for no leases",
 			f.Lease, 2*f.Heartbeat, f.Election)
 	}
-	inside(m, "clock-drift", f.Drift, minDrift, maxDrift)
 }
 
 func (f *File) names() (names []string) {
@@ -210,22 +164,11 @@ func (f *File) checkLayout(m *mistakes) {
 	}
 }
 
-// checkBytes checks batch-bytes and datagram-bytes. 0 stands for what the network interface sends
-// in one packet.
-func (f *File) checkBytes(m *mistakes) {
-	if f.BatchBytes != 0 {
-		inside(m, "batch-bytes", f.BatchBytes, minBatchBytes, wire.MaxBody)
-	}
-	if f.DatagramBytes != 0 {
-		inside(m, "datagram-bytes", f.DatagramBytes, minDatagramBytes, transport.MaxDatagram)
-		if room := f.DatagramBytes - wire.HeaderSize; f.BatchBytes > room {
-			m.add("batch-bytes is %d: a datagram of %d has room for %d", f.BatchBytes, f.DatagramBytes, room)
-		}
-	}
-}
+// outOfRange is the format of a mistake, with the key, the value and the range.
+const outOfRange = "%s is %v: must be between %v and %v"
 
 func inside[T cmp.Ordered](m *mistakes, key string, v, lowest, highest T) {
 	if v < lowest || v > highest {
-		m.add("%s is %v: must be between %v and %v", key, v, lowest, highest)
+		m.add(outOfRange, key, v, lowest, highest)
 	}
 }

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -72,9 +71,9 @@ func LoadClient(path string, flags map[string]string) (Client, error) {
 	if err != nil {
 		return Client{}, err
 	}
-	var f clientFile
-	s.decode(&f, map[string]any{"timeout": DefaultTimeout})
-	(&source{file: s.file, layers: s.layers}).decode(&f.node, nil)
+	f := clientFile{Timeout: DefaultTimeout}
+	s.decode(&f)
+	(&source{file: s.file, layers: s.layers}).decode(&f.node)
 	s.checkVariables([]string{"servers", "key-file", "timeout", "transport", "tls-cert", "tls-key"})
 	if s.err() != nil {
 		return Client{}, inFile(path, s.err())
@@ -98,7 +97,7 @@ func inFile(path string, err error) error {
 // clientKeys returns the keys that the file of a client may have. Those of a node are allowed and
 // ignored.
 func clientKeys() []string {
-	known := append(slices.Collect(maps.Keys(defaults())), "servers", "timeout", "transport")
+	known := append(settingKeys(), "servers", "timeout", "transport")
 	slices.Sort(known)
 	return known
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -21,70 +20,43 @@ import (
 	"github.com/anodekv/anode/txn/topology"
 )
 
-// File is the content of a configuration file.
+// File is the content of a configuration file. [settings] has the key and the meaning of each
+// field.
 type File struct {
-	// Cluster identifies the cluster: any number but 0, the same on all nodes.
-	Cluster uint64 `key:"cluster"`
-	// Node is the name of this node among Nodes.
-	Node    string   `key:"node"`
-	DataDir dataPath `key:"data-dir"`
-	// Durability is memory, async or sync.
-	Durability keyword `key:"durability"`
-	// LossWindow is how much a loss of power may cost with async.
-	LossWindow time.Duration `key:"loss-window"`
-	// Commit is tapir or log.
-	Commit keyword `key:"commit"`
-	// KeyFile has the keys of the cluster. Without it, the node serves everybody who reaches it.
-	KeyFile filePath `key:"key-file"`
-	// Encryption is off, on or required. See [File.defaultEncryption].
-	Encryption wire.Encryption `key:"encryption"`
-	// Shards is the number of shards. 0 stands for the length of Placement, or 1.
-	Shards   int    `key:"shards"`
-	Replicas int    `key:"replicas"`
-	Nodes    []Node `key:"nodes"`
-	// Placement has the names of the members of each shard, the first leader first. By default, the
-	// shards are spread over the nodes.
-	Placement [][]string    `key:"placement"`
-	Heartbeat time.Duration `key:"heartbeat"`
-	Election  time.Duration `key:"election-timeout"`
-	// Lease is the length of leader leases, or 0. Drift is by how much two clocks may drift apart.
-	Lease        time.Duration `key:"lease"`
-	Drift        ppm           `key:"clock-drift"`
-	RecoverAfter time.Duration `key:"transaction-timeout"`
-	Session      time.Duration `key:"session-timeout"`
-	BatchBytes   byteCount     `key:"batch-bytes"`
-	// BatchCommands limits the number of commands in a log entry; 0 is no limit.
-	BatchCommands int       `key:"batch-commands"`
-	Window        int       `key:"window"`
-	DatagramBytes byteCount `key:"datagram-bytes"`
-	// StopWait limits how long a node waits before it stops, if a shard would lose its data by the
-	// stop.
-	StopWait time.Duration `key:"stop-wait"`
-	// MemoryLimit is how much memory the node may take; 0 stands for the limits of the system.
-	MemoryLimit size `key:"memory-limit"`
-	// WatchHistory is how much of its latest changes each shard keeps for watches.
-	WatchHistory size `key:"watch-history"`
-	// FeatureLevel is the newest feature level for the shards; 0 is the newest that is known.
-	FeatureLevel int `key:"feature-level"`
-	// Offload is auto, on or off.
-	Offload onOff `key:"offload"`
-	// NativeXDP tries native XDP, even if that resets the link.
-	NativeXDP bool `key:"native-xdp"`
-	// BPFDir is a directory in a BPF file system.
-	BPFDir filePath `key:"bpf-dir"`
-	// Admin is the address of the admin endpoint, or "off". AdminPprof adds profiles.
-	Admin      listener `key:"admin"`
-	AdminPprof bool     `key:"admin-pprof"`
-	// Redis is the address at which the node serves the Redis protocol, or "off".
-	Redis listener `key:"redis"`
-	// TLSCert and TLSKey make the Redis server use TLS.
-	TLSCert filePath `key:"tls-cert"`
-	TLSKey  filePath `key:"tls-key"`
-	// Join has the addresses of running nodes, whose cluster this one joins.
-	Join addresses `key:"join"`
-	// Address is the node's own host and port. It replaces those in Nodes.
-	Address listener `key:"address"`
-	Zone    string   `key:"zone"`
+	// The cluster and this node.
+	Cluster          uint64
+	Node, Zone       string
+	Address          listener
+	Nodes            []Node
+	Join             addresses
+	Shards, Replicas int
+	Placement        [][]string
+
+	// Data and memory.
+	DataDir                   dataPath
+	Durability                keyword
+	LossWindow, StopWait      time.Duration
+	MemoryLimit, WatchHistory size
+	FeatureLevel              int
+
+	// Security and endpoints.
+	KeyFile, TLSCert, TLSKey filePath
+	Encryption               wire.Encryption
+	Admin, Redis             listener
+	AdminPprof               bool
+
+	// Replication and transactions.
+	Commit                     keyword
+	Heartbeat, Election, Lease time.Duration
+	Drift                      ppm
+	RecoverAfter, Session      time.Duration
+	Window, BatchCommands      int
+	BatchBytes, DatagramBytes  byteCount
+
+	// Kernel offloads.
+	Offload   onOff
+	NativeXDP bool
+	BPFDir    filePath
 
 	// stored is the layout in the data directory, if a shard has served there.
 	stored *metadata.Metadata
@@ -98,21 +70,6 @@ type Node struct {
 	Name string `key:"name"`
 	Host string `key:"host"`
 	Port int    `key:"port"`
-}
-
-// defaults returns all keys of a file and their default values.
-func defaults() map[string]any {
-	timing, limits := paxos.DefaultTiming(), paxos.DefaultLimits()
-	return map[string]any{
-		"cluster": 0, "node": "", "data-dir": "", "durability": server.Sync.String(), "loss-window": server.DefaultLossWindow, "commit": admin.CommitTapir, "key-file": "", "shards": 0, "replicas": 3, "nodes": nil, "placement": nil,
-		"heartbeat": time.Duration(timing.Heartbeat), "election-timeout": time.Duration(timing.Election),
-		"lease": time.Duration(timing.Lease), "clock-drift": ppm(timing.DriftPPM),
-		"transaction-timeout": time.Duration(0), "session-timeout": time.Duration(0),
-		"batch-bytes": 0, "batch-commands": 0, "window": limits.Window, "datagram-bytes": 0, "memory-limit": size(0), "feature-level": 0,
-		"admin": admin.DefaultAddr, "admin-pprof": false, "stop-wait": defaultStopWait, "offload": offload.Auto.String(),
-		"bpf-dir": "/sys/fs/bpf/anode", "native-xdp": false, "redis": RedisOff, "tls-cert": "", "tls-key": "", "watch-history": size(16 << 20),
-		"join": nil, "address": "", "zone": "", "encryption": wire.EncryptionOff,
-	}
 }
 
 // Settings is the configuration of a node.
@@ -141,13 +98,12 @@ func LoadNode(path string, flags map[string]string) (Settings, error) {
 // LoadServe is [LoadNode] for a node that may have no file. Then it joins a cluster, or is one of
 // its own.
 func LoadServe(path string, flags map[string]string) (Settings, error) {
-	keys := slices.Sorted(maps.Keys(defaults()))
+	keys := settingKeys()
 	s, err := newSource(path, flags, keys)
 	if err != nil {
 		return Settings{}, err
 	}
-	var f File
-	s.decode(&f, defaults())
+	f := s.readSettings()
 	s.checkVariables(keys)
 	f.matchNode()
 	f.complete(path == "")
@@ -186,7 +142,7 @@ func (f *File) matchNode() {
 // them.
 func fromEnvironment(flags map[string]string) string {
 	var names []string
-	for key := range defaults() {
+	for _, key := range settingKeys() {
 		name := variableOf(key)
 		if _, flag := flags[key]; !flag && variable(name) != nil {
 			names = append(names, name)

@@ -34,28 +34,28 @@ type (
 	addresses []string
 )
 
-// decode sets the fields of out, a pointer to a struct, by their tags. It reports values that
-// cannot be read.
-func (s *source) decode(out any, defaults map[string]any) {
+// decode reads the fields of out, a pointer to a struct, that have a key as their tag.
+func (s *source) decode(out any) {
 	for field, v := range reflect.ValueOf(out).Elem().Fields() {
-		key := field.Tag.Get("key")
-		if key == "" {
-			continue
+		if key := field.Tag.Get("key"); key != "" {
+			s.read(key, v.Addr().Interface())
 		}
-		if preset := defaults[key]; preset != nil {
-			v.Set(reflect.ValueOf(preset).Convert(field.Type))
-		}
-		switch n := s.lookUp(key); {
-		case n == nil:
-		case !isNull(n):
-			s.set(key, n, v.Addr().Interface())
-		case key == "encryption": // the default would send in plaintext
-			s.add("encryption has no value: write off, on or required")
-		case key == "shards": // the default can cost data
-			s.add("%s has no value: write one, or remove the line", key)
-		default:
-			s.warn("%s has no value, and the default applies: write one, or remove the line", key)
-		}
+	}
+}
+
+// read reads a setting into the variable that to points at. If the setting is left out, the
+// variable keeps its value. A value that cannot be read is reported.
+func (s *source) read(key string, to any) {
+	switch n := s.lookUp(key); {
+	case n == nil:
+	case !isNull(n):
+		s.set(key, n, to)
+	case key == "encryption": // the default would send in plaintext
+		s.add("encryption has no value: write off, on or required")
+	case key == "shards": // the default can cost data
+		s.add("%s has no value: write one, or remove the line", key)
+	default:
+		s.warn("%s has no value, and the default applies: write one, or remove the line", key)
 	}
 }
 

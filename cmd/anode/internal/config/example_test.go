@@ -1,7 +1,6 @@
 package config
 
 import (
-	"maps"
 	"reflect"
 	"regexp"
 	"strings"
@@ -40,7 +39,7 @@ func TestExampleShowsTheDefaults(t *testing.T) {
 	}
 	setting := regexp.MustCompile(`(?m)^# ([a-z-]+: )`)
 	full := setting.ReplaceAllString(file, "$1")
-	for key := range maps.Keys(defaults()) {
+	for _, key := range settingKeys() {
 		if !strings.Contains(full, "\n"+key+":") {
 			t.Errorf("the example does not show %s", key)
 		}

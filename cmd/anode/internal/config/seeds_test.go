@@ -49,14 +49,14 @@ func drawnKeys(seeds []map[string]any) []string {
 }
 
 func TestSeedsDrawEverySetting(t *testing.T) {
-	drawn, all := drawnKeys(drawnSettings()), defaults()
-	for key := range all {
+	drawn := drawnKeys(drawnSettings())
+	for _, key := range settingKeys() {
 		if slices.Contains(drawn, key) == (notDrawn[key] != "") {
 			t.Errorf("%s must either be drawn in bench/sim/settings.go, or have a reason in notDrawn", key)
 		}
 	}
 	for key := range notDrawn {
-		if _, exists := all[key]; !exists {
+		if settingOf(key) == nil {
 			t.Errorf("%s is no setting", key)
 		}
 	}
@@ -96,7 +96,7 @@ func expectEnd(t *testing.T, values map[string]any, key string, step int) {
 	if _, isTime := values[key].(time.Duration); isTime {
 		beyond[key] = time.Duration(next)
 	}
-	if next == 0 && defaults()[key] == 0 { // it stands for the default
+	if next == 0 && settingOf(key).preset == 0 { // it stands for the default
 		return
 	}
 	if _, err := load(t, fileWith(beyond)); err == nil || !strings.Contains(err.Error(), key) {

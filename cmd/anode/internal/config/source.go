@@ -101,7 +101,7 @@ var syntaxHints = []struct {
 	{regexp.MustCompile(`^\s*[\w-]+:\S`), "lacks a space after the colon"},
 	{regexp.MustCompile(`^[^#"']*\[[0-9a-fA-F:]*\]:`), "has an IPv6 address: put the value in quotes"},
 	{regexp.MustCompile(`^[^#]*\{[^#]*: +\[?::`), "has an IPv6 address: put the value in quotes"},
-	{regexp.MustCompile(`^[^#]*\{[^#]*\$\{`), "has a variable: variables are replaced only in paths"},
+	{regexp.MustCompile(`^[^#]*\{[^#]*\$\{`), "has a variable: variables are not replaced, so write its value"},
 }
 
 func explainSyntax(text string, err error) error {
