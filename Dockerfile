@@ -7,8 +7,8 @@ WORKDIR /
 # The node starts as root, gives its volume to this user and group, and continues as that user. It keeps
 # only the capabilities for kernel offloads, if it has them: BPF, NET_ADMIN and PERFMON.
 ENV ANODE_RUN_AS=7000:7000
-# The data. Mount the host's /dev/shm as well: a node keeps its newest writes there, which are lost if it is
-# killed and /dev/shm ends with the container.
+# The data. Only with durability: async, mount the host's /dev/shm as well. A node then keeps its newest writes
+# there, which are lost if it is killed and /dev/shm ends with the container.
 VOLUME /var/lib/anode
 # Some orchestrators replace unhealthy containers, and that does not help a node that waits for others. So this
 # checks only whether the node runs, and fails after a minute.
