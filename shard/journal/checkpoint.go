@@ -244,6 +244,7 @@ func (c *Checkpoint) commit() error {
 // keep makes c the newest checkpoint, and removes those before the last two. If c closes a gap, it
 // removes all others, because no stream continues them.
 func (j *Journal) keep(c *Checkpoint) {
+	assertOrder(c.end, j.writer.synced.Load(), "a checkpoint counts before the segments continue it")
 	j.kept = append(j.kept, c.position)
 	gap := j.gap.position.Load()
 	closes := j.covered.Load() < gap && gap <= c.position

@@ -1,17 +1,54 @@
 // Package journal keeps the log of one replica on disk, so that a restart keeps the data.
 //
-// # The stream
+// # Where a record can be
 //
 // A replica writes one stream of records. A position in it is a number of bytes, and only rises.
-// The stream has two windows:
+// A record passes through up to five places:
 //
-//   - The ring is memory with the newest part of the stream. It may be a file in shared memory,
-//     which survives the process, but not the host.
-//   - Segments are files on disk. A goroutine, the writer, copies the stream from the ring into
-//     them. Then its place in the ring is free again.
+//	                      replica
+//	                         |
+//	                       Append
+//	                         v
+//	+--------+  replica  +------+      writer      +----------+ replaced by +------------+
+//	| kernel |---------->| ring |----------------->| segments |------------>| checkpoint |
+//	+--------+  (async)  +------+                  +----------+             +------------+
+//	                         |                          ^
+//	                         |      +----------+        |
+//	                         +----->| node log |--------+
+//	                         (sync) +----------+ Drain, at the next start
+//
+//	place       what it is                                 survives
+//	kernel      entries that the offload has acknowledged  the process (pinned.go)
+//	ring        memory with the newest part of the stream  async: the process; sync: nothing
+//	node log    files that all journals of the node share  a power loss
+//	segments    the files of this journal                  a power loss
+//	checkpoint  the state after the older records          a power loss
+//
+// With durability async the ring is shared: it is a file in shared memory, and a record counts as
+// soon as it is there. With sync the ring is private memory, and a record counts when the node log
+// or a segment has it. In both cases a goroutine, the writer, copies the stream from the ring into
+// the segments. Only then is its room in the ring free again.
 //
 // The replica's goroutine copies records into the ring and never waits for a disk. If the disk is
 // too slow, [Journal.Append] returns [ErrFull].
+//
+// # Positions
+//
+//	covered             synced          logged           end      begin + size
+//	   |--- in segments ---|-- node log --|-- ring only --|--- free ---|
+//	                     begin <-------- in the ring ---->|
+//
+// These positions say where each part of the stream is:
+//
+//   - covered is where the stream continues the newest checkpoint. A checkpoint counts only when
+//     the segments have the records that restate the rest of the log.
+//   - synced is the end of the segments, and begin is the start of the ring. The writer sets both
+//     to the same position after each write, begin first.
+//   - logged is the end of what the node log has made durable. It stays behind synced while the
+//     journal writes its segments itself, so the later of the two is what a power loss leaves.
+//   - end follows the last record. It is at most the size of the ring beyond begin.
+//
+// The code asserts these orders where a position advances (order.go).
 //
 // # Records
 //

@@ -57,6 +57,7 @@ func (m *member) wrote(end uint64, copied, took time.Duration) {
 	if end <= w.durable() {
 		return
 	}
+	w.ring.assertOrder(end, w.ring.end.Load(), "the node log has more than was appended")
 	m.since.Store(int64(copied))
 	m.logged.Store(end)
 	if w.wrote != nil {

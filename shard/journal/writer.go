@@ -213,6 +213,8 @@ func (w *writer) write(ring bool, batches ...batch) error {
 	w.stats.countSync(took)
 	w.stats.Position = w.segments.position
 	w.stats.SinceCheckpoint += size
+	assertOrder(w.synced.Load(), w.segments.position, "the end of the segments goes back")
+	w.ring.assertOrder(w.segments.position, w.ring.end.Load(), "the segments have more than was appended")
 	// begin moves before synced. A checkpoint counts once synced has passed it, and a restart
 	// rewrites the stream from begin.
 	w.ring.begin.Store(w.segments.position)
