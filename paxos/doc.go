@@ -8,6 +8,39 @@
 // change to the next view. Its leader takes over the best log of f+1 replicas: the longest one of
 // the latest view.
 //
+// # Usage
+//
+// The owner of a [Core] supplies the network, the disk and the time. This loop runs a replica
+// without a journal, snapshots or offloads. Package shard/engine has the complete one.
+//
+//	promise = promise.NextIncarnation()
+//	save(promise) // synced, before anything is sent
+//	core, err := paxos.New(cfg, promise, now())
+//	...
+//	for {
+//		for _, frame := range receiveUntil(core.NextDeadline()) {
+//			core.Step(now(), paxos.Message{Frame: frame})
+//		}
+//		for _, command := range newCommands() {
+//			err = core.Propose(now(), command) // fails unless this replica leads
+//		}
+//		core.Tick(now())
+//		for ready := core.Ready(); !ready.Empty(); ready = core.Ready() {
+//			if ready.Persist != nil {
+//				save(*ready.Persist)
+//			}
+//			send(ready.Send)
+//			for _, entry := range ready.Chosen {
+//				apply(entry) // DecodeBatch returns its commands
+//			}
+//			if ready.Fence {
+//				core.Drained(now(), 0) // there is no offload to stop
+//			}
+//		}
+//	}
+//
+// # The protocol
+//
 // The literature uses these terms:
 //
 //	here                     VR Revisited                 Multi-Paxos
