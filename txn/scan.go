@@ -79,8 +79,7 @@ type ScanReply struct {
 	// Count is the number of keys in the page if the request was CountOnly.
 	Count uint64
 	// Linearizable means that the page was current at some instant after the request had arrived.
-	// Then no key in the part that it covers was written or deleted after the op Changed. Older
-	// servers set neither.
+	// Then no key in the part that it covers was written or deleted after the op Changed.
 	Linearizable bool
 	Changed      wire.Op
 	// Bytes is the size of the counted keys and their values.

@@ -132,7 +132,7 @@ type Coordinator struct {
 	// remindAt is when to call remind, or 0 if no transaction over several shards is voting.
 	remindAt wire.Time
 	turns    turns
-	hot      hotKeys
+	hot      hotHints
 	paths    paths
 	ticks    ticks
 	// restore is the number of the restore that this client carries out, or 0. See SetGate.

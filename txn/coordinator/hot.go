@@ -9,10 +9,10 @@ import (
 	"github.com/anodekv/anode/txn"
 )
 
-// hotKeys has the keys that leaders have called hot, see [txn.TxnReply]. A key stays until a vote
-// on it says nothing. So a client that writes it only now and then knows it, too. A wrong answer
-// costs only time.
-type hotKeys struct {
+// hotHints remembers the keys that leaders have called hot, see [txn.TxnReply]. The shard of such a
+// key votes last. A key stays until a vote on it comes without the hint. So a client that writes it
+// only now and then knows it, too. A wrong hint costs only time.
+type hotHints struct {
 	cells *[hotCells]keyHash // nil before the first one
 }
 
@@ -24,15 +24,15 @@ type keyHash uint64
 func hashOf(key []byte) keyHash { return keyHash(xxhash.Sum64(key) | 1) }
 
 // cell leaves out the lower bits, which choose the shard.
-func (h *hotKeys) cell(k keyHash) *keyHash { return &h.cells[k>>32%hotCells] }
+func (h *hotHints) cell(k keyHash) *keyHash { return &h.cells[k>>32%hotCells] }
 
-func (h *hotKeys) has(key []byte) bool {
+func (h *hotHints) has(key []byte) bool {
 	k := hashOf(key)
 	return *h.cell(k) == k
 }
 
-// learn takes an answer of a participant.
-func (h *hotKeys) learn(p *participant, r *txn.TxnReply) {
+// learn updates the hints from a participant's vote.
+func (h *hotHints) learn(p *participant, r *txn.TxnReply) {
 	if r.Awaited || p.request == nil || p.request.Kind != wire.KindPrepare {
 		return
 	}
@@ -52,7 +52,7 @@ func (h *hotKeys) learn(p *participant, r *txn.TxnReply) {
 }
 
 // writtenBy returns the first hot key that work writes, or 0.
-func (h *hotKeys) writtenBy(work *txn.Work) keyHash {
+func (h *hotHints) writtenBy(work *txn.Work) keyHash {
 	for i := 0; i < len(work.Writes) && h.cells != nil; i++ {
 		if key := work.Writes[i].Key; h.has(key) {
 			return hashOf(key)
@@ -64,7 +64,7 @@ func (h *hotKeys) writtenBy(work *txn.Work) keyHash {
 // onlyWriter returns which of the n parts of a transaction should vote last, or -1. The others keep
 // their locks for longer then, so they must have no hot keys. A hot key that was read would be
 // outdated by then.
-func (h *hotKeys) onlyWriter(n int, part func(int) *txn.Work) int {
+func (h *hotHints) onlyWriter(n int, part func(int) *txn.Work) int {
 	only := -1
 	for i := 0; i < n && h.cells != nil; i++ {
 		work := part(i)

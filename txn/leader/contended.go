@@ -20,15 +20,15 @@ type Contended struct {
 	Count uint64
 }
 
-// contended finds the keys with the most conflicts and waits. If more than maxContended keys have
-// some, a new key takes the place and the count of the lowest one (the algorithm Space-Saving). So
-// the count of a rare key can be too high, and no frequent key is missing.
-type contended struct {
+// conflictCounts finds the keys with the most conflicts and waits. If more than maxContended keys
+// have some, a new key takes the place and the count of the lowest one (the algorithm
+// Space-Saving). So the count of a rare key can be too high, and no frequent key is missing.
+type conflictCounts struct {
 	began     wire.Time
 	now, last []Contended // in the present period, and in the one before
 }
 
-func (c *contended) add(now wire.Time, key []byte) {
+func (c *conflictCounts) add(now wire.Time, key []byte) {
 	c.begin(now)
 	lowest := 0
 	for i := range c.now {
@@ -50,7 +50,7 @@ func (c *contended) add(now wire.Time, key []byte) {
 }
 
 // usedBy reports whether work reads or writes one of the keys.
-func (c *contended) usedBy(now wire.Time, work *txn.Work) bool {
+func (c *conflictCounts) usedBy(now wire.Time, work *txn.Work) bool {
 	c.begin(now)
 	var all txn.Work
 	for _, k := range slices.Concat(c.last, c.now) {
@@ -60,7 +60,7 @@ func (c *contended) usedBy(now wire.Time, work *txn.Work) bool {
 }
 
 // begin begins a new period if the present one has ended.
-func (c *contended) begin(now wire.Time) {
+func (c *conflictCounts) begin(now wire.Time) {
 	switch age := now.Sub(c.began); {
 	case age >= 2*times.ContendedPeriod:
 		c.began, c.now, c.last = now, c.now[:0], c.last[:0]

@@ -72,7 +72,7 @@ func (d *diskLimit) check(r *request) *txn.Refusal {
 }
 
 // takesRoom reports whether a request needs room outside of the reserve. Deletes and the outcomes
-// of transactions need none. Nor does small work that drains the shard, such as the removal of an
+// of transactions need none. Nor does small work that shrinks the data, such as the removal of an
 // element, which also overwrites the size of its collection.
 func (d *diskLimit) takesRoom(r *request) bool {
 	work := r.work()

@@ -41,8 +41,8 @@ func SilenceOfRequest(bytes int) wire.Duration {
 // the shard silent. It is 0 unless they are large.
 func (l *Leader) Silence() wire.Duration {
 	silence := l.inFlight.silence
-	if n, held := l.state.Locked(); n > 0 && held.Entries-n*usualEntries > txn.BasicEntries {
-		silence = max(silence, silenceOf(held))
+	if n, locked := l.state.Locked(); n > 0 && locked.Entries-n*usualEntries > txn.BasicEntries {
+		silence = max(silence, silenceOf(locked))
 	}
 	return silence
 }

@@ -136,7 +136,7 @@ type Leader struct {
 	disk     diskLimit
 	traffic  Traffic
 	// contended has the keys with the most conflicts and waits.
-	contended contended
+	contended conflictCounts
 	meter     meter
 	pool      pool
 	output

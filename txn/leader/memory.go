@@ -102,7 +102,7 @@ func (m *memoryLimit) estimate(r *request, work *txn.Work) (copied int) {
 // outOfMemory returns why there is no room for a command of so many bytes, or nil. Only commands
 // that add to the data are refused.
 func (m *memoryLimit) outOfMemory(now wire.Time, work *txn.Work, size int) *txn.Refusal {
-	if m.taken()+int64(m.inFlight.bytes+size) <= m.bytes || !writesValues(work) || m.drains(work) {
+	if m.taken()+int64(m.inFlight.bytes+size) <= m.bytes || !writesValues(work) || m.freesMemory(work) {
 		return nil
 	}
 	m.wanted, m.wantedUntil = int64(m.inFlight.bytes+size), now.Add(times.WantedTime)
@@ -110,9 +110,9 @@ func (m *memoryLimit) outOfMemory(now wire.Time, work *txn.Work, size int) *txn.
 	return m.noRoomFor(size)
 }
 
-// drains reports whether a full shard takes work. Work with outdated reads writes nothing, and its
-// client has to learn of the conflict, because the next attempt may free memory.
-func (m *memoryLimit) drains(work *txn.Work) bool {
+// freesMemory reports whether a full shard accepts work. Work with outdated reads writes nothing,
+// and its client has to learn of the conflict, because the next attempt may free memory.
+func (m *memoryLimit) freesMemory(work *txn.Work) bool {
 	growth := m.growth(work)
 	fits := m.taken()+int64(m.inFlight.bytes+growth) <= m.bytes+txn.ReserveBytes
 	return growth <= 0 || fits && txn.AsksForReserve(work) || !m.state.ReadsHold(work)

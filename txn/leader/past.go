@@ -11,7 +11,7 @@ import (
 	"github.com/anodekv/anode/txn/twopc"
 )
 
-// Reads of the past. What a shard held at a time is final as soon as its clock has reached that
+// Reads of the past. What a shard stored at a time is final as soon as its clock has reached that
 // time and no transaction that voted before is prepared. Later votes get later times. The clock
 // stands still while nothing is written. If a read waits for it, the leader writes an entry that
 // moves it. These reads need no read-index round: those entries are chosen, and every log is the
@@ -35,7 +35,7 @@ func (l *Leader) canReadAt(r *read, w *waiter) bool {
 	return false
 }
 
-// firstTimeOfDay returns the earliest time of day for which the shard can tell what it held.
+// firstTimeOfDay returns the earliest time of day for which the shard can tell its values.
 func (l *Leader) firstTimeOfDay() txn.Timestamp {
 	if clock := l.state.Clock(); clock > l.wall()+participant.MaxAhead {
 		return clock // nothing was written since the wall clocks were corrected

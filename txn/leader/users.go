@@ -86,7 +86,7 @@ func (u *users) auditChanges(r *request) {
 // requireEncryption returns why nobody may read or write records in this way, or nil.
 func requireEncryption(from wire.Caller) *txn.Refusal {
 	if from.Ticket.Plaintext() {
-		return participant.Malformed("user records have secrets, and never travel in clear: set encryption to on or required on all nodes")
+		return participant.Malformed("user records have secrets, and never travel as plaintext: set encryption to on or required on all nodes")
 	}
 	return nil
 }

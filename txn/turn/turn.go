@@ -5,8 +5,7 @@
 // wrong or lost one costs only time. docs/design/concurrency.md has an example.
 //
 // [Policy] says when a transaction asks for a turn, and package concurrency what a leader does with
-// it. Below feature level 13 a transaction that gives way does not raise the low-water mark, so
-// 16,384 in a row close the session.
+// it.
 //
 // A turn ends with its commit, or when the client says so, as it does when a function takes too
 // long. It also ends after 250 ms of silence. An outage must not spread through turns. So a client

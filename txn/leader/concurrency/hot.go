@@ -11,26 +11,27 @@ import (
 	"github.com/anodekv/anode/txn/turn"
 )
 
-// hotKeys has the keys that clients should write last, with the time at which each was found hot.
+// keysToWriteLast has the hot keys, with the time at which each was found hot. Clients let the
+// shard of such a key vote last.
 //
 // That costs a caller two round trips, and so does a lock for each writer in line. So a key becomes
 // hot when two writers wait behind a third. Then nobody waits any more, and it stays hot for as
 // long as its writers overlap.
-type hotKeys map[string]wire.Time
+type keysToWriteLast map[string]wire.Time
 
-func (h hotKeys) add(now wire.Time, key []byte) {
+func (h keysToWriteLast) add(now wire.Time, key []byte) {
 	if len(h) < maxContended || h.has(key) {
 		h[string(key)] = now
 	}
 }
 
-func (h hotKeys) has(key []byte) bool {
+func (h keysToWriteLast) has(key []byte) bool {
 	_, found := h[string(key)]
 	return found
 }
 
 // addCommon adds the keys at which the turn of a commit waits for another one.
-func (h hotKeys) addCommon(now wire.Time, waiting, running *Turn) {
+func (h keysToWriteLast) addCommon(now wire.Time, waiting, running *Turn) {
 	for _, r := range waiting.Written {
 		if turn.IsKey(r) && running.Written.Has(r.Start) {
 			h.add(now, r.Start)

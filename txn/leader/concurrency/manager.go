@@ -59,8 +59,8 @@ type Manager struct {
 	// holders has the Prepares of this term that are in the log or hold locks.
 	holders   map[txn.ID]holder
 	turns     turnQueue
-	contended contended
-	hot       hotKeys
+	contended keysToReserve
+	hot       keysToWriteLast
 	expiry    expiry
 }
 
@@ -77,7 +77,8 @@ type holder struct {
 func New(now wire.Time, state State, timeouts Timeouts) *Manager {
 	return &Manager{
 		Timeouts: timeouts, began: now, state: state, waiting: newWaitQueue(), claims: occ.NewSet(),
-		holders: map[txn.ID]holder{}, contended: contended{keys: map[string]*contention{}}, hot: hotKeys{},
+		holders: map[txn.ID]holder{}, hot: keysToWriteLast{},
+		contended: keysToReserve{keys: map[string]*contention{}},
 	}
 }
 

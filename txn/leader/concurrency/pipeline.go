@@ -42,13 +42,14 @@ func (a *announcement) announced() bool { return a.writes != nil }
 // inPipeline reports whether p is a pipelined turn that has come. p may be nil.
 func (p *Turn) inPipeline() bool { return p != nil && p.Pipelined && p.Granted() }
 
-// follows reports whether p can begin although another turn has not ended. That may be nil.
+// follows reports whether p can begin while another turn is open, because both are pipelined and
+// the other has announced its writes. other may be nil.
 func (p *Turn) follows(other *Turn) bool {
 	return p.Pipelined && other.inPipeline() && other.announced()
 }
 
-// holdsBack reports whether a turn delays the one of a rank, even if that is older. A call from
-// within its own function has the rank just before it, and must not wait for that function.
+// holdsBack reports whether this pipelined turn blocks a waiter, even an older one. The exception
+// has the rank just below: it is a nested call from this turn's own function, and would deadlock.
 func (p *Turn) holdsBack(rank uint64) bool { return p.Pipelined && rank+1 != p.Rank }
 
 // openAnnouncements counts those in front of a turn.

@@ -22,8 +22,8 @@ const (
 	maxContended = 1024 // keys
 )
 
-// contended has the keys that reads reserve.
-type contended struct {
+// keysToReserve has the contended keys, which a read for update reserves.
+type keysToReserve struct {
 	keys     map[string]*contention
 	forgetAt wire.Time
 }
@@ -33,14 +33,14 @@ type contention struct {
 	unwritten int // see MaxUnwritten
 }
 
-func (s *contended) has(key []byte) bool { return len(s.keys) > 0 && s.keys[string(key)] != nil }
+func (s *keysToReserve) has(key []byte) bool { return len(s.keys) > 0 && s.keys[string(key)] != nil }
 
-func (s *contended) writtenBy(work *txn.Work) bool {
+func (s *keysToReserve) writtenBy(work *txn.Work) bool {
 	return slices.ContainsFunc(work.Writes, func(w txn.Write) bool { return s.has(w.Key) })
 }
 
 // lost records a conflict on a key, if the loser wanted to write it.
-func (s *contended) lost(now wire.Time, work *txn.Work, key []byte) {
+func (s *keysToReserve) lost(now wire.Time, work *txn.Work, key []byte) {
 	if key == nil || !slices.ContainsFunc(work.Writes, func(w txn.Write) bool { return bytes.Equal(w.Key, key) }) {
 		return
 	}
@@ -53,7 +53,7 @@ func (s *contended) lost(now wire.Time, work *txn.Work, key []byte) {
 
 // forget ends the contention on the keys of a reservation that has expired. The next callers may be
 // gone or slow as well, and each would delay all others.
-func (s *contended) forget(p *Turn) {
+func (s *keysToReserve) forget(p *Turn) {
 	for _, r := range p.Written {
 		delete(s.keys, string(r.Start))
 	}
