@@ -80,11 +80,11 @@ func (c *Coordinator) mergeable(k *call) bool {
 	}
 	owned := true
 	add := func(key []byte, size int) {
-		g, ok := k.layout.Of(key)
+		shard, ok := k.layout.Of(key)
 		owned = owned && ok
-		i, found := slices.BinarySearch(k.shards, g)
+		i, found := slices.BinarySearch(k.shards, shard)
 		if !found {
-			k.shards, k.bytes = slices.Insert(k.shards, i, g), slices.Insert(k.bytes, i, 0)
+			k.shards, k.bytes = slices.Insert(k.shards, i, shard), slices.Insert(k.bytes, i, 0)
 		}
 		k.bytes[i] += size
 	}
@@ -322,7 +322,7 @@ func (c *Coordinator) retry(k *call, done *coordinator.Completion) {
 		c.complete(k, done)
 		return
 	case k.cancelled:
-		c.complete(k, &coordinator.Completion{Result: coordinator.ResultCancelled, Shard: k.cause.Group, Cause: k.cause})
+		c.complete(k, &coordinator.Completion{Result: coordinator.ResultCancelled, Shard: k.cause.Shard, Cause: k.cause})
 		return
 	}
 	c.stats.Resent++

@@ -69,9 +69,9 @@ func (c *Coordinator) sendCounters(now wire.Time) {
 
 func (c *Coordinator) askForTurn(now wire.Time, q *counter) {
 	q.turn = turn.Request{Rank: max(q.calls[0].rank, q.turn.Rank+1), Purpose: turn.ForCommit, Length: turn.MaxLength}
-	if g, owned := c.Layout().Of([]byte(q.key)); owned {
+	if shard, owned := c.Layout().Of([]byte(q.key)); owned {
 		key := turn.Spans{turn.Key([]byte(q.key))}
-		q.turn.At(g).Keys = turn.Keys{Stable: key, Written: key}
+		q.turn.At(shard).Keys = turn.Keys{Stable: key, Written: key}
 	}
 	q.token = c.token
 	c.token++
@@ -160,6 +160,6 @@ func (c *Coordinator) endCounted(b *batch, all *coordinator.Completion) {
 
 // sendBack completes a call that has had no effect. Its caller sends it again, alone.
 func (c *Coordinator) sendBack(k *call) {
-	g, _ := k.layout.Of([]byte(k.counter.key))
-	c.complete(k, &coordinator.Completion{Result: coordinator.ResultConflict, Shard: g, CommitResult: coordinator.CommitResult{Blocked: true, Key: []byte(k.counter.key)}})
+	shard, _ := k.layout.Of([]byte(k.counter.key))
+	c.complete(k, &coordinator.Completion{Result: coordinator.ResultConflict, Shard: shard, CommitResult: coordinator.CommitResult{Blocked: true, Key: []byte(k.counter.key)}})
 }

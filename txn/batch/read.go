@@ -93,8 +93,8 @@ func (c *Coordinator) sendReads(now wire.Time) {
 		k.result.Consistent, k.result.Span = k.read.Linearizable, fastpath.Always()
 		how := txn.ReadOptions{Shared: true, Linearizable: k.read.Linearizable, ConfirmLater: k.read.ConfirmLater}
 		for i, key := range k.read.Keys {
-			g, _ := k.layout.Of(key)
-			c.readBatch(g, &how, max(len(key), r.valueBytes+valueOverhead)).join(k, i)
+			shard, _ := k.layout.Of(key)
+			c.readBatch(shard, &how, max(len(key), r.valueBytes+valueOverhead)).join(k, i)
 		}
 	}
 	for _, b := range r.open {
@@ -113,15 +113,15 @@ func (c *Coordinator) sendReads(now wire.Time) {
 }
 
 // readBatch returns a batch of this iteration with room for one more key, and takes the room.
-func (c *Coordinator) readBatch(g wire.ShardID, how *txn.ReadOptions, bytes int) *batch {
+func (c *Coordinator) readBatch(shard wire.ShardID, how *txn.ReadOptions, bytes int) *batch {
 	r := &c.reader
 	i := slices.IndexFunc(r.open, func(b *batch) bool {
-		return b.shards[0] == g && b.how == *how && len(b.members) < txn.MaxSharedKeys &&
+		return b.shards[0] == shard && b.how == *how && len(b.members) < txn.MaxSharedKeys &&
 			b.bytes[0]+bytes <= c.answerRoom()
 	})
 	if i < 0 {
 		b := c.pool.getBatch()
-		b.shards, b.bytes, b.how = append(b.shards, g), append(b.bytes, 0), *how
+		b.shards, b.bytes, b.how = append(b.shards, shard), append(b.bytes, 0), *how
 		i, r.open = len(r.open), append(r.open, b)
 	}
 	r.open[i].bytes[0] += bytes

@@ -32,8 +32,8 @@ func (c *Coordinator) adders(works []txn.Work) (all []adder) {
 	for part := range works {
 		for i := range works[part].Writes {
 			if w := &works[part].Writes[i]; w.HasSum() {
-				g, _ := c.Layout().Of(w.Key)
-				all = append(all, adder{part, g})
+				shard, _ := c.Layout().Of(w.Key)
+				all = append(all, adder{part, shard})
 			}
 		}
 	}

@@ -63,7 +63,7 @@ func (c *Coordinator) setAside(now wire.Time, after wire.Duration, needed func(w
 	return nil
 }
 
-func (t *transaction) needs(g wire.ShardID) bool { return t.participant(g) != nil }
+func (t *transaction) needs(shard wire.ShardID) bool { return t.participant(shard) != nil }
 
 // blocker returns the latest participant that keeps new transactions from the shard, or nil.
 func (a *asideAt) blocker() *participant {
@@ -92,8 +92,8 @@ func (p *participant) stopDeferring(now wire.Time, c *Coordinator) {
 // blockedBy returns why a participant of t takes no new transaction, and false if all do.
 func (t *transaction) blockedBy() (Cause, bool) {
 	for i := range t.participants {
-		if g := t.participants[i].shard; g.aside.blocked > 0 {
-			return Cause{Group: g.id, Detail: "it has earlier transactions of this client that wait for a shard that does not serve"}, true
+		if shard := t.participants[i].shard; shard.aside.blocked > 0 {
+			return Cause{Shard: shard.id, Detail: "it has earlier transactions of this client that wait for a shard that does not serve"}, true
 		}
 	}
 	return Cause{}, false

@@ -30,21 +30,21 @@ type cachedRead struct {
 }
 
 // prepare lets a read of one key ask for an offer, and gives it a head if the client has one.
-func (g *kernelReads) prepare(c *Coordinator, req *request, body *txn.KeysRequest) {
+func (s *kernelReads) prepare(c *Coordinator, req *request, body *txn.KeysRequest) {
 	if !body.MayCache() || !body.Linearizable && !body.Asks {
 		return
 	}
 	limit := c.cfg.CachedBytes()
-	if limit == 0 || !g.Wants() {
+	if limit == 0 || !s.Wants() {
 		return
 	}
 	r := &req.cached
 	r.wanted, body.Cache = true, fastpath.Wanted
-	source := g.Source(req.Shard.Next(), body.Asks, body.Linearizable)
-	if source == nil || g.ready == c.stats.Readies+1 {
+	source := s.Source(req.Shard.Next(), body.Asks, body.Linearizable)
+	if source == nil || s.ready == c.stats.Readies+1 {
 		return
 	}
-	g.ready, body.Cache = c.stats.Readies+1, fastpath.Tried
+	s.ready, body.Cache = c.stats.Readies+1, fastpath.Tried
 	key := body.Keys[0]
 	head := readcache.Head{Nonce: req.nonce, Tag: source.Keys.Tag(req.version, key), Limit: uint32(limit), Asks: body.Asks}
 	r.source, r.keyBytes, r.memory = source, len(key), head.Append(append(r.memory, key...))
@@ -58,7 +58,7 @@ func (r *cachedRead) wrap(read []byte) []byte {
 
 // offered takes the answer of the leader's process to a read that has asked for an offer. The same
 // answer comes again if it has waited for followers.
-func (g *kernelReads) offered(req *request, from Target, r *txn.ReadReply) {
+func (s *kernelReads) offered(req *request, from Target, r *txn.ReadReply) {
 	terms, _ := req.shard.confirming.terms.Parse(r.Terms)
 	fate := fastpath.Expected
 	switch {
@@ -69,7 +69,7 @@ func (g *kernelReads) offered(req *request, from Target, r *txn.ReadReply) {
 		fate = fastpath.Passed
 	}
 	req.cached.wanted = false
-	req.cached.staysFast = g.Offered(from.Replica, &terms.Members, r.Cache, fate)
+	req.cached.staysFast = s.Offered(from.Replica, &terms.Members, r.Cache, fate)
 }
 
 // onCachedReply handles the answer of a kernel. It counts like an answer of the process that names
@@ -96,15 +96,15 @@ func onCachedReply(now wire.Time, c *Coordinator, from Target, body []byte) {
 		c.sender.Postpone(now, &req.Request, 0)
 		return
 	}
-	g := req.shard
-	terms := fastpath.Terms{Unconfirmed: req.fast.question != 0, Saves: g.confirming.saves, Members: source.Members}
+	shard := req.shard
+	terms := fastpath.Terms{Unconfirmed: req.fast.question != 0, Saves: shard.confirming.saves, Members: source.Members}
 	c.pool.opened, c.pool.terms = answer, terms.Append(c.pool.terms[:0])
 	req.cached.staysFast = true
 	accepted, confirmed := c.accepts(now, req, from, wire.KindCachedReply, body, c.pool.terms)
 	if !accepted {
 		return
 	}
-	g.cache.Hit()
+	shard.cache.Hit()
 	c.stats.CachedReads++
 	reply := c.pool.getReadReply()
 	reply.Values = append(reply.Values, v)

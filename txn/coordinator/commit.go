@@ -123,24 +123,24 @@ func (c *Coordinator) proceed(now wire.Time, t *transaction) {
 		c.awaitingSession--
 	}
 	for i := range t.participants {
-		g := t.participants[i].shard
-		if g.route.Lost() {
-			c.abandon(t, ResultRejected, Cause{Group: g.id, Reason: txn.ReasonDataLoss})
+		shard := t.participants[i].shard
+		if shard.route.Lost() {
+			c.abandon(t, ResultRejected, Cause{Shard: shard.id, Reason: txn.ReasonDataLoss})
 			return
 		}
-		if g.ready(now, c.cfg.SessionIdle, t.deletesOnly) {
+		if shard.ready(now, c.cfg.SessionIdle, t.deletesOnly) {
 			continue
 		}
-		if g.session != 0 && g.deletesOnly && g.unfinished > 0 {
+		if shard.session != 0 && shard.deletesOnly && shard.unfinished > 0 {
 			// Another session would end this one, which has unfinished transactions.
-			c.abandon(t, ResultOverloaded, noPlace(g, txn.StatusFull))
+			c.abandon(t, ResultOverloaded, noPlace(shard, txn.StatusFull))
 			return
 		}
-		c.openSession(now, g, t.deletesOnly)
+		c.openSession(now, shard, t.deletesOnly)
 		if t.waitingFor == nil {
-			t.waitingFor = g
+			t.waitingFor = shard
 			c.awaitingSession++
-			g.waiting = append(g.waiting, t)
+			shard.waiting = append(shard.waiting, t)
 		}
 	}
 	if t.waitingFor == nil {
@@ -219,8 +219,8 @@ func (t *transaction) tooFarAhead(c *Coordinator) bool {
 		slices.ContainsFunc(t.participants, func(p participant) bool { return p.shard.records >= limit.records })
 }
 
-func (c *Coordinator) tooLarge(g wire.ShardID, size int) Cause {
-	return Cause{Group: g, Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("a request of %d bytes, limit %d", size, c.cfg.MaxBody)}
+func (c *Coordinator) tooLarge(shard wire.ShardID, size int) Cause {
+	return Cause{Shard: shard, Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("a request of %d bytes, limit %d", size, c.cfg.MaxBody)}
 }
 
 // encode returns the requests for the participants: a Submit for one, a Prepare for each of
@@ -327,5 +327,5 @@ func (c *Coordinator) abandon(t *transaction, result Result, cause Cause) {
 		c.awaitingSession--
 	}
 	t.enter(stageFinished)
-	c.complete(Completion{Token: t.token, Result: result, Shard: cause.Group, Cause: cause})
+	c.complete(Completion{Token: t.token, Result: result, Shard: cause.Shard, Cause: cause})
 }

@@ -47,29 +47,29 @@ type fastRead struct {
 
 // asks reports whether a request for the present takes the fast path. It then sends the question.
 func (c *Coordinator) asks(now wire.Time, req *request, linearizable bool, keyBytes int) bool {
-	s, g := &req.fast, &req.shard.confirming
+	s, reads := &req.fast, &req.shard.confirming
 	s.present, s.linearizable = true, linearizable
 	if linearizable {
 		c.paths.writers = 0
 	} else if c.paths.writers >= onlyWriters {
 		return false
 	}
-	if g.saves == 0 || keyBytes > maxFastBytes || !c.cfg.takesFastPath(&c.paths.reads) {
+	if reads.saves == 0 || keyBytes > maxFastBytes || !c.cfg.takesFastPath(&c.paths.reads) {
 		return false
 	}
-	if g.ready != c.stats.Readies+1 {
-		g.ready, g.question = c.stats.Readies+1, 0
-		if g.followers.Tag == 0 {
-			g.followers.Tag = c.cfg.Rand.Uint64() | 1
+	if reads.ready != c.stats.Readies+1 {
+		reads.ready, reads.question = c.stats.Readies+1, 0
+		if reads.followers.Tag == 0 {
+			reads.followers.Tag = c.cfg.Rand.Uint64() | 1
 		}
 		var buffer [wire.MaxReplicas]wire.ReplicaID
-		q, to, enough := g.followers.Ask(now, c.paths.reads.Within(&req.shard.unqueued.reads, g.saves), buffer[:0])
+		q, to, enough := reads.followers.Ask(now, c.paths.reads.Within(&req.shard.unqueued.reads, reads.saves), buffer[:0])
 		if enough {
-			g.question = q.Number
+			reads.question = q.Number
 		}
 		c.sender.TellSome(req.Shard, to, wire.KindConfirm, q.Append(req.questionBody[:0]))
 	}
-	s.question = g.question
+	s.question = reads.question
 	return s.question != 0
 }
 
@@ -99,8 +99,8 @@ func revised[T any](codec wire.Codec[T], body []byte, change func(*T)) []byte {
 // the leader or to this client. If it has to wait for them, it is handled again later. With
 // the option ConfirmLater it counts as confirmed, with a doubt.
 func (c *Coordinator) accepts(now wire.Time, req *request, from Target, kind wire.Kind, body, terms []byte) (ok, confirmed bool) {
-	s, g := &req.fast, &req.shard.confirming
-	t, ok := g.terms.Parse(terms)
+	s, reads := &req.fast, &req.shard.confirming
+	t, ok := reads.terms.Parse(terms)
 	if !ok || t.Unconfirmed && s.question == 0 {
 		c.ignore(IgnoredMalformed)
 		return false, false
@@ -108,21 +108,21 @@ func (c *Coordinator) accepts(now wire.Time, req *request, from Target, kind wir
 	if !s.present {
 		return true, false
 	}
-	g.saves = t.Saves
-	g.followers.SetMembers(&t.Members)
-	if t.Unconfirmed && !g.followers.Confirm(s.question, &t.Members) {
+	reads.saves = t.Saves
+	reads.followers.SetMembers(&t.Members)
+	if t.Unconfirmed && !reads.followers.Confirm(s.question, &t.Members) {
 		patience := t.Saves + times.FollowerPatience
 		rd := req.read
 		if !rd.confirmLater {
 			if len(s.answer) == 0 {
-				g.held = append(g.held, req)
+				reads.held = append(reads.held, req)
 				req.Answered(now, from.Replica)
 				c.sender.Postpone(now, &req.Request, patience)
 			}
 			s.answer, s.kind, s.from, s.members = append(s.answer[:0], body...), kind, from, t.Members
 			return false, false
 		}
-		rd.Doubt = rd.Doubt.And(c.cfg.Doubts.Add(from.Shard, &g.followers, s.question, &t.Members, now.Add(patience)))
+		rd.Doubt = rd.Doubt.And(c.cfg.Doubts.Add(from.Shard, &reads.followers, s.question, &t.Members, now.Add(patience)))
 	}
 	switch took := now.Sub(req.Begun()); {
 	case t.Saves == 0:
@@ -155,13 +155,13 @@ func (c *Coordinator) onConfirmed(now wire.Time, from Target, body []byte) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
-	g := &shard.confirming
-	if !g.followers.Answered(now, from.Replica, &a) {
+	reads := &shard.confirming
+	if !reads.followers.Answered(now, from.Replica, &a) {
 		c.ignore(IgnoredLate)
 		return
 	}
-	for i := len(g.held) - 1; i >= 0; i = min(i, len(g.held)) - 1 { // an answer can release several
-		if s := &g.held[i].fast; g.followers.Confirm(s.question, &s.members) {
+	for i := len(reads.held) - 1; i >= 0; i = min(i, len(reads.held)) - 1 { // an answer can release several
+		if s := &reads.held[i].fast; reads.followers.Confirm(s.question, &s.members) {
 			c.Step(now, s.from, s.kind, s.answer)
 		}
 	}
@@ -169,6 +169,6 @@ func (c *Coordinator) onConfirmed(now wire.Time, from Target, body []byte) {
 }
 
 // drop forgets the held answer of a request that has ended.
-func (g *confirming) drop(req *request) {
-	g.held = slices.DeleteFunc(g.held, func(other *request) bool { return other == req })
+func (s *confirming) drop(req *request) {
+	s.held = slices.DeleteFunc(s.held, func(other *request) bool { return other == req })
 }

@@ -223,7 +223,7 @@ func (c *Coordinator) Cancel(now wire.Time, token uint64) {
 	case o.lookup != nil:
 		c.cancelLookup(o.lookup)
 	case o.suspended != nil:
-		c.complete(Completion{Token: token, Result: ResultCancelled, Shard: o.suspended.Group, Cause: *o.suspended})
+		c.complete(Completion{Token: token, Result: ResultCancelled, Shard: o.suspended.Shard, Cause: *o.suspended})
 	}
 	c.sendDue(now)
 	c.check()
@@ -236,11 +236,13 @@ func (c *Coordinator) Proved(now wire.Time, from Target, kind wire.Kind, proof w
 }
 
 // Saw takes the view in the header of an answer. It may show that the members have changed.
-func (c *Coordinator) Saw(now wire.Time, g wire.ShardID, view wire.View) { c.sender.Saw(now, g, view) }
+func (c *Coordinator) Saw(now wire.Time, shard wire.ShardID, view wire.View) {
+	c.sender.Saw(now, shard, view)
+}
 
 // Relocate must be called when the members of a shard have changed, or the address of one. Messages
 // for replicas that no longer exist may still be in the next [Ready]. The owner drops them.
-func (c *Coordinator) Relocate(now wire.Time, g wire.ShardID) { c.sender.Relocate(now, g) }
+func (c *Coordinator) Relocate(now wire.Time, shard wire.ShardID) { c.sender.Relocate(now, shard) }
 
 // Tick sends delayed Commits, and retransmits overdue requests. Before [Coordinator.NextDeadline]
 // it only answers early for shards that are removed.

@@ -31,31 +31,31 @@ func (c *Coordinator) delayCommits(now wire.Time, t *transaction) {
 	c.stats.Delayed++
 	for i := range t.participants {
 		p := &t.participants[i]
-		g := p.shard
-		if len(g.delayed) == 0 {
-			g.delayedUntil = now.Add(times.MaxCommitDelay)
-			c.delaying = append(c.delaying, g)
+		shard := p.shard
+		if len(shard.delayed) == 0 {
+			shard.delayedUntil = now.Add(times.MaxCommitDelay)
+			c.delaying = append(c.delaying, shard)
 		}
-		g.delayed = append(g.delayed, p)
+		shard.delayed = append(shard.delayed, p)
 		if p.awaited {
-			c.sendDelayed(now, g)
+			c.sendDelayed(now, shard)
 		}
 	}
 }
 
 // sendDelayed sends the delayed Commits for a shard.
-func (c *Coordinator) sendDelayed(now wire.Time, g *shard) {
-	if len(g.delayed) == 0 {
+func (c *Coordinator) sendDelayed(now wire.Time, s *shard) {
+	if len(s.delayed) == 0 {
 		return
 	}
-	for _, p := range g.delayed {
+	for _, p := range s.delayed {
 		if !p.vote.final() { // otherwise transaction recovery was faster
 			c.askOutcome(now, p, wire.KindCommit)
 		}
 	}
-	clear(g.delayed)
-	g.delayed = g.delayed[:0]
-	c.delaying = slices.DeleteFunc(c.delaying, func(other *shard) bool { return other == g })
+	clear(s.delayed)
+	s.delayed = s.delayed[:0]
+	c.delaying = slices.DeleteFunc(c.delaying, func(other *shard) bool { return other == s })
 }
 
 // sendDue sends the Commits whose time has come, and all if no caller is left.
@@ -96,11 +96,11 @@ func (t *transaction) expectWaiters() (rank uint64) {
 }
 
 // sendBeforeRead sends the delayed Commits for a shard if a read may have to wait for one of them.
-func (c *Coordinator) sendBeforeRead(now wire.Time, g *shard, keys [][]byte) {
-	for i := 0; i < len(keys) && len(g.delayed) > 0; i++ {
+func (c *Coordinator) sendBeforeRead(now wire.Time, shard *shard, keys [][]byte) {
+	for i := 0; i < len(keys) && len(shard.delayed) > 0; i++ {
 		bits := filterOf(keys[i])
-		if slices.ContainsFunc(g.delayed, func(p *participant) bool { return p.written&bits == bits }) {
-			c.sendDelayed(now, g)
+		if slices.ContainsFunc(shard.delayed, func(p *participant) bool { return p.written&bits == bits }) {
+			c.sendDelayed(now, shard)
 		}
 	}
 }

@@ -17,7 +17,7 @@ func (c *Coordinator) askFormerOwners(now wire.Time, rd *read, part *keyPart, q 
 	// The keys have one present owner, so they have the same candidates.
 	shards, err := c.layout.OwnersSince(slots.OfKey(part.keys[0]), int64(q.Time))
 	if errors.Is(err, slots.ErrRemoved) {
-		cause := Cause{Group: part.shard, Reason: txn.ReasonTooOld, Detail: err.Error()}
+		cause := Cause{Shard: part.shard, Reason: txn.ReasonTooOld, Detail: err.Error()}
 		c.complete(Completion{Token: rd.token, Result: ResultRejected, Shard: part.shard, Cause: cause})
 		return false
 	}
@@ -27,8 +27,8 @@ func (c *Coordinator) askFormerOwners(now wire.Time, rd *read, part *keyPart, q 
 	}
 	for i, key := range part.keys {
 		body := txn.ScanRequest{Start: key, End: txn.NextKey(key), Time: q.Time, TimeOfDay: q.TimeOfDay, Restore: c.restore}
-		for _, g := range shards {
-			req := c.addRequest(rd, wire.KindScan, g)
+		for _, shard := range shards {
+			req := c.addRequest(rd, wire.KindScan, shard)
 			body.Nonce, body.Ownership = req.nonce, req.version
 			req.Body, req.slots = txn.ScanRequestBody.Append(req.Body, &body), append(req.slots, part.slots[i])
 		}

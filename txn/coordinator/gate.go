@@ -11,7 +11,7 @@ import (
 // idempotent.
 //
 // From a call that closes a shard until one that opens a shard, all reads name the restore.
-func SetGate(now wire.Time, c *Coordinator, token uint64, g wire.ShardID, restore uint64, closed bool, after *gate.Gate) (wanted gate.Gate) {
+func SetGate(now wire.Time, c *Coordinator, token uint64, shard wire.ShardID, restore uint64, closed bool, after *gate.Gate) (wanted gate.Gate) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(true).callers) {
 		return wanted
@@ -24,7 +24,7 @@ func SetGate(now wire.Time, c *Coordinator, token uint64, g wire.ShardID, restor
 		c.restore = wanted.Pass()
 	}
 	rd := &read{token: token}
-	req := c.addRequest(rd, wire.KindSetGate, g)
+	req := c.addRequest(rd, wire.KindSetGate, shard)
 	req.Held, req.gate = true, after
 	req.Body = gate.SetBody.Append(req.Body, &gate.Set{Nonce: req.nonce, Credential: c.cfg.Credential, Gate: wanted})
 	c.sendRead(now, rd, ResultValues)

@@ -108,13 +108,13 @@ func (t *transaction) sendLast(now wire.Time, c *Coordinator) {
 // cannot be withdrawn, so one that went to a dead shard would keep all other keys locked. So
 // would one whose disks hang.
 func (t *transaction) probeLast(now wire.Time, c *Coordinator, margin wire.Duration) {
-	g := t.last.shard
-	if t.probe != nil || !t.withdrawal.offered || c.sender.JustServed(now, g.route, margin) {
+	shard := t.last.shard
+	if t.probe != nil || !t.withdrawal.offered || c.sender.JustServed(now, shard.route, margin) {
 		return
 	}
 	c.nonce++
 	req := c.pool.getRequest()
-	req.Kind, req.Shard, req.nonce, req.prober, req.version = wire.KindRead, g.route, c.nonce, t, t.last.version
+	req.Kind, req.Shard, req.nonce, req.prober, req.version = wire.KindRead, shard.route, c.nonce, t, t.last.version
 	req.Body = txn.AppendRead(req.Body, txn.Probe{Nonce: req.nonce, Ownership: req.version})
 	req.Held = true
 	t.probe, c.requests[req.nonce] = req, req

@@ -21,7 +21,7 @@ import (
 const nobody = wire.ShardID(math.MaxUint32)
 
 // noOwner is the cause of an operation for which the layout lacks an owner.
-var noOwner = Cause{Group: nobody, Detail: "hash slots are moving, and no shard has taken them yet: see `anode status`"}
+var noOwner = Cause{Shard: nobody, Detail: "hash slots are moving, and no shard has taken them yet: see `anode status`"}
 
 // moves is what the coordinator knows about moves of slots.
 type moves struct {
@@ -57,9 +57,9 @@ func (c *Coordinator) SetLayout(now wire.Time, l *slots.Layout) {
 	c.ticks.layoutAt = c.ticks.now
 	c.resume()
 	for _, id := range slices.Sorted(maps.Keys(c.shards)) {
-		g := c.shards[id]
+		shard := c.shards[id]
 		if c.removed(id) && !before.Entry(id).Removed {
-			c.forget(g)
+			c.forget(shard)
 		}
 	}
 	// The others would be refused, but their shard may be down.
@@ -84,7 +84,7 @@ func (c *Coordinator) AwaitLayout(now wire.Time, token uint64) {
 	}
 }
 
-func (c *Coordinator) removed(g wire.ShardID) bool { return c.layout.Entry(g).Removed }
+func (c *Coordinator) removed(shard wire.ShardID) bool { return c.layout.Entry(shard).Removed }
 
 // overtaken reports whether the layout makes a request useless. A watch stays with its version
 // until it is refused, because it needs all changes up to the move.
@@ -101,27 +101,27 @@ func (c *Coordinator) current(t *transaction) bool {
 }
 
 // unusable reports whether a transaction cannot be sent to a shard now.
-func (c *Coordinator) unusable(g wire.ShardID) bool {
-	return g == nobody || slices.Contains(c.moves.outdated, g)
+func (c *Coordinator) unusable(shard wire.ShardID) bool {
+	return shard == nobody || slices.Contains(c.moves.outdated, shard)
 }
 
 // suspendFor suspends a new transaction if one of its shards is unusable, and reports whether it
 // has. A refused transaction would cost a log entry.
 func (c *Coordinator) suspendFor(now wire.Time, token uint64, parts []Part) bool {
 	for i := range parts {
-		if g := parts[i].Shard; g == nobody {
+		if shard := parts[i].Shard; shard == nobody {
 			c.suspend(now, token, noOwner)
 			return true
-		} else if c.unusable(g) {
-			c.suspend(now, token, wrongShard(g))
+		} else if c.unusable(shard) {
+			c.suspend(now, token, wrongShard(shard))
 			return true
 		}
 	}
 	return false
 }
 
-func wrongShard(g wire.ShardID) Cause {
-	return Cause{Group: g, Reason: txn.ReasonWrongShard, Detail: "its hash slots have changed, and no node has named their owners yet"}
+func wrongShard(shard wire.ShardID) Cause {
+	return Cause{Shard: shard, Reason: txn.ReasonWrongShard, Detail: "its hash slots have changed, and no node has named their owners yet"}
 }
 
 // suspend lets an operation without requests wait for news.
@@ -148,9 +148,9 @@ func (m *moves) await(now wire.Time) {
 }
 
 // refusedVersion records that a shard has a later version than the one that a request has named.
-func (c *Coordinator) refusedVersion(now wire.Time, g wire.ShardID, version wire.Op) {
-	if m := &c.moves; m.followed && version == c.layout.Version(g) && !c.unusable(g) {
-		m.outdated = append(m.outdated, g)
+func (c *Coordinator) refusedVersion(now wire.Time, shard wire.ShardID, version wire.Op) {
+	if m := &c.moves; m.followed && version == c.layout.Version(shard) && !c.unusable(shard) {
+		m.outdated = append(m.outdated, shard)
 		m.await(now)
 	}
 }
@@ -167,8 +167,8 @@ func (c *Coordinator) completeOrSuspend(done Completion, mayWait bool) {
 	switch {
 	case done.Result != ResultRejected || done.Cause.Reason != txn.ReasonWrongShard || !c.moves.followed:
 		c.complete(done)
-	case mayWait && c.unusable(done.Cause.Group):
-		c.addSuspended(done.Token, wrongShard(done.Cause.Group))
+	case mayWait && c.unusable(done.Cause.Shard):
+		c.addSuspended(done.Token, wrongShard(done.Cause.Shard))
 	default:
 		c.complete(Completion{Token: done.Token, Result: ResultMoved})
 	}
@@ -200,32 +200,32 @@ func (c *Coordinator) tickMoves(now wire.Time) {
 }
 
 // forget drops the session at a shard that is removed.
-func (c *Coordinator) forget(g *shard) {
-	for len(g.waiting) > 0 {
-		c.abandon(g.waiting[0], ResultMoved, Cause{})
+func (c *Coordinator) forget(shard *shard) {
+	for len(shard.waiting) > 0 {
+		c.abandon(shard.waiting[0], ResultMoved, Cause{})
 	}
-	if g.opening != nil {
-		c.releaseOpening(g)
+	if shard.opening != nil {
+		c.releaseOpening(shard)
 	}
-	if g.ending != nil {
-		c.release(g.ending)
+	if shard.ending != nil {
+		c.release(shard.ending)
 	}
-	g.session, g.ending = 0, nil
-	c.moves.removed = append(c.moves.removed, g)
+	shard.session, shard.ending = 0, nil
+	c.moves.removed = append(c.moves.removed, shard)
 }
 
 // answerForRemoved answers the requests about transactions to shards that are removed. They had no
 // records by then. Otherwise the low-water mark would never rise again.
 func (c *Coordinator) answerForRemoved(now wire.Time) {
-	c.moves.removed = slices.DeleteFunc(c.moves.removed, func(g *shard) bool {
+	c.moves.removed = slices.DeleteFunc(c.moves.removed, func(s *shard) bool {
 		for _, seq := range slices.Sorted(maps.Keys(c.unfinished)) {
 			t := c.unfinished[seq]
-			if p := t.participant(g.id); p != nil && p.request != nil {
+			if p := t.participant(s.id); p != nil && p.request != nil {
 				c.onMissing(now, p, txn.StatusNone)
 			} else if p != nil && p == t.last && t.probe != nil {
 				t.probed(now, c, Cause{})
 			}
 		}
-		return g.unfinished == 0
+		return s.unfinished == 0
 	})
 }

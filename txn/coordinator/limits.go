@@ -91,8 +91,8 @@ func (c *Coordinator) HasRoom(now wire.Time, class Class) bool {
 	case c.launched.len()+unsent < limit.records:
 		return true
 	}
-	for _, g := range c.shards {
-		if g.records+unsent >= limit.records {
+	for _, shard := range c.shards {
+		if shard.records+unsent >= limit.records {
 			return false
 		}
 	}
@@ -122,7 +122,7 @@ func (c *Coordinator) MakeRoom(now wire.Time, class Class, shards []wire.ShardID
 	if _, full := limit.reached(c, shards); !full {
 		return 0, true
 	}
-	blocker := c.setAside(now, times.LateAfter, func(g wire.ShardID) bool { return slices.Contains(shards, g) })
+	blocker := c.setAside(now, times.LateAfter, func(shard wire.ShardID) bool { return slices.Contains(shards, shard) })
 	at, full := limit.reached(c, shards)
 	if full && blocker != nil {
 		return blocker.shard.id, blocker.shard.route.Lost()
@@ -140,7 +140,7 @@ func (l limits) reached(c *Coordinator, shards []wire.ShardID) (at wire.ShardID,
 		return 0, false
 	}
 	for _, id := range shards {
-		if g := c.shards[id]; g != nil && g.records+len(g.waiting) >= l.records {
+		if shard := c.shards[id]; shard != nil && shard.records+len(shard.waiting) >= l.records {
 			return id, true
 		}
 	}
@@ -149,8 +149,8 @@ func (l limits) reached(c *Coordinator, shards []wire.ShardID) (at wire.ShardID,
 
 // StuckAt returns the [route.Shard.Stuck] of a shard.
 func (c *Coordinator) StuckAt(now wire.Time, id wire.ShardID) wire.Duration {
-	if g := c.shards[id]; g != nil {
-		return g.route.Stuck(now)
+	if shard := c.shards[id]; shard != nil {
+		return shard.route.Stuck(now)
 	}
 	return 0
 }

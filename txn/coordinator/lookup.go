@@ -42,10 +42,10 @@ func (c *Coordinator) startLookup(now wire.Time, token uint64, id txn.ID) {
 	}
 	c.operations[token] = operation{lookup: l}
 	c.lookups[id] = append(c.lookups[id], l)
-	for _, g := range shards {
+	for _, shard := range shards {
 		req := c.pool.getRequest()
-		req.Kind, req.Shard, req.lookup = wire.KindResolve, c.shard(g).route, l
-		req.Held, req.version = true, c.layout.Version(g)
+		req.Kind, req.Shard, req.lookup = wire.KindResolve, c.shard(shard).route, l
+		req.Held, req.version = true, c.layout.Version(shard)
 		req.Body = twopc.ResolveBody.Append(req.Body, &twopc.Resolve{ID: id, Credential: c.cfg.Credential, Ownership: req.version})
 		l.requests = append(l.requests, req)
 		c.sender.Send(now, &req.Request)
@@ -69,7 +69,7 @@ func (c *Coordinator) endLookup(l *lookup, done Completion) {
 
 func (c *Coordinator) cancelLookup(l *lookup) {
 	cause := firstCause(l.requests)
-	c.endLookup(l, Completion{Result: ResultUnknown, Shard: cause.Group, Cause: cause})
+	c.endLookup(l, Completion{Result: ResultUnknown, Shard: cause.Shard, Cause: cause})
 }
 
 // onOtherClient handles a shard's answer about another client's transaction.
@@ -96,7 +96,7 @@ func (c *Coordinator) onLookup(now wire.Time, l *lookup, from Target, r *txn.Txn
 	case txn.StatusNo, txn.StatusAborted:
 		c.endLookup(l, Completion{Result: ResultConflict, Shard: from.Shard, CommitResult: CommitResult{Key: r.Key}})
 	case txn.StatusYes:
-		req.Cause = Cause{Group: from.Shard, Status: r.Status, Detail: "its participants are about to settle it"}
+		req.Cause = Cause{Shard: from.Shard, Status: r.Status, Detail: "its participants are about to settle it"}
 		c.sender.Postpone(now, &req.Request, times.RecoveryPause)
 	case txn.StatusRefused, txn.StatusNone:
 		c.onNoRecord(l, req, r.Status)
@@ -122,9 +122,9 @@ func (c *Coordinator) onNoRecord(l *lookup, req *request, status txn.Status) {
 	}
 }
 
-func (l *lookup) request(g wire.ShardID) *request {
+func (l *lookup) request(shard wire.ShardID) *request {
 	for _, req := range l.requests {
-		if req.Shard.ID == g {
+		if req.Shard.ID == shard {
 			return req
 		}
 	}

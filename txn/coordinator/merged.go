@@ -61,10 +61,10 @@ func (c *Coordinator) splitMerged(works []txn.Work) ([]Part, []txn.Parts) {
 	}
 	shares, total := make([]share, 0, 8), share{}
 	find := func(key []byte) int {
-		g := c.owner(key)
-		i, found := slices.BinarySearchFunc(shares, g, func(s share, g wire.ShardID) int { return cmp.Compare(s.shard, g) })
+		owner := c.owner(key)
+		i, found := slices.BinarySearchFunc(shares, owner, func(s share, owner wire.ShardID) int { return cmp.Compare(s.shard, owner) })
 		if !found {
-			shares = slices.Insert(shares, i, share{shard: g})
+			shares = slices.Insert(shares, i, share{shard: owner})
 		}
 		return i
 	}
@@ -137,7 +137,7 @@ func (c *Coordinator) Leave(token uint64) (done Completion, sent bool) {
 		return Completion{Token: token, Result: ResultCancelled}, false
 	}
 	cause := t.lastCause()
-	done = Completion{Token: token, Result: ResultCancelled, Shard: cause.Group, Cause: cause}
+	done = Completion{Token: token, Result: ResultCancelled, Shard: cause.Shard, Cause: cause}
 	if t.stage == stageNew {
 		return done, false
 	}

@@ -154,13 +154,13 @@ func (p *pool) getTxnReply() *txn.TxnReply {
 }
 
 // keyPart returns the part of a shard, and adds it if it is missing.
-func (p *pool) keyPart(g wire.ShardID) *keyPart {
-	i := slices.IndexFunc(p.keyParts, func(part keyPart) bool { return part.shard == g })
+func (p *pool) keyPart(shard wire.ShardID) *keyPart {
+	i := slices.IndexFunc(p.keyParts, func(part keyPart) bool { return part.shard == shard })
 	if i < 0 {
 		i = len(p.keyParts)
 		p.keyParts = slices.Grow(p.keyParts, 1)[:i+1]
 		part := &p.keyParts[i]
-		*part = keyPart{shard: g, keys: part.keys[:0], slots: part.slots[:0]}
+		*part = keyPart{shard: shard, keys: part.keys[:0], slots: part.slots[:0]}
 	}
 	return &p.keyParts[i]
 }

@@ -115,9 +115,9 @@ func (c *Coordinator) validate(now wire.Time, token uint64, parts []Part) {
 // addRequest adds a request, whose body the caller must write.
 func (c *Coordinator) addRequest(rd *read, kind wire.Kind, to wire.ShardID) *request {
 	c.nonce++
-	req, g := c.pool.getRequest(), c.shard(to)
-	req.Kind, req.Shard, req.nonce, req.read, req.known = kind, g.route, c.nonce, rd, g.applied
-	req.shard, req.version = g, c.layout.Version(to)
+	req, shard := c.pool.getRequest(), c.shard(to)
+	req.Kind, req.Shard, req.nonce, req.read, req.known = kind, shard.route, c.nonce, rd, shard.applied
+	req.shard, req.version = shard, c.layout.Version(to)
 	rd.requests = append(rd.requests, req)
 	return req
 }
@@ -174,13 +174,13 @@ func (c *Coordinator) completeRead(rd *read, done Completion) {
 
 func (c *Coordinator) cancelRead(rd *read) {
 	cause := firstCause(rd.requests)
-	if g := c.shards[cause.Group]; cause.Reason == txn.ReasonQueued && g.lateness.unanswered > 0 {
-		cause = g.lateness.cause // the turns before it wait for the outage, too
+	if shard := c.shards[cause.Shard]; cause.Reason == txn.ReasonQueued && shard.lateness.unanswered > 0 {
+		cause = shard.lateness.cause // the turns before it wait for the outage, too
 	}
 	if rd.waitsForChanges() {
 		cause = Cause{}
 	}
-	c.endRead(rd, Completion{Result: ResultCancelled, Shard: cause.Group, Cause: cause})
+	c.endRead(rd, Completion{Result: ResultCancelled, Shard: cause.Shard, Cause: cause})
 }
 
 // answered removes an answered request from its read. If it was the last, the read is complete.
@@ -248,7 +248,7 @@ func (req *request) takeValues(now wire.Time, c *Coordinator, from Target, r *tx
 			v.Value = append(make([]byte, 0, len(v.Value)), v.Value...)
 		}
 	}
-	g := req.shard
+	shard := req.shard
 	if several := len(req.slots) < len(req.read.Values); several && !unchangedSince(req.known, r) {
 		req.read.Consistent = false
 	}
@@ -259,7 +259,7 @@ func (req *request) takeValues(now wire.Time, c *Coordinator, from Target, r *tx
 		req.onTurn(now, r)
 	}
 	req.read.Reserved = r.Granted
-	c.ticks.learn(req.read, g, confirmed, r.Applied, r.Changed)
+	c.ticks.learn(req.read, shard, confirmed, r.Applied, r.Changed)
 	c.answered(now, req, from, ResultValues)
 }
 

@@ -51,13 +51,13 @@ func (t *transaction) supervise(now wire.Time, c *Coordinator) {
 func (t *transaction) showLife(now wire.Time, c *Coordinator) {
 	for i := range t.participants {
 		p := &t.participants[i]
-		switch g := p.shard; {
-		case g.remindedAt == now:
+		switch shard := p.shard; {
+		case shard.remindedAt == now:
 		case p.vote == voteYes || p.provisional:
-			g.remindedAt = now
-			c.sender.TellLeader(g.route, wire.KindResolve, c.appendResolve(nil, p))
+			shard.remindedAt = now
+			c.sender.TellLeader(shard.route, wire.KindResolve, c.appendResolve(nil, p))
 		case t.last != nil && p != t.last && p.request != nil && p.request.Kind == wire.KindPrepare && len(p.request.Body) <= maxPooledBody:
-			g.remindedAt = now
+			shard.remindedAt = now
 			c.sender.Copy(&p.request.Request)
 		}
 	}

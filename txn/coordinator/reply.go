@@ -60,20 +60,20 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		c.onOtherClient(now, from, r)
 		return
 	}
-	g := c.shards[from.Shard]
-	if g == nil {
+	shard := c.shards[from.Shard]
+	if shard == nil {
 		c.ignore(IgnoredStranger)
 		return
 	}
-	if g.ending != nil && r.ID.Seq == g.first {
-		g.ending.Answered(now, from.Replica)
-		c.release(g.ending)
-		g.ending = nil
+	if shard.ending != nil && r.ID.Seq == shard.first {
+		shard.ending.Answered(now, from.Replica)
+		c.release(shard.ending)
+		shard.ending = nil
 		return
 	}
-	if g.opening != nil && r.ID.Seq == g.first {
-		g.opening.Answered(now, from.Replica)
-		c.sessionRefused(now, g, r.Status)
+	if shard.opening != nil && r.ID.Seq == shard.first {
+		shard.opening.Answered(now, from.Replica)
+		c.sessionRefused(now, shard, r.Status)
 		return
 	}
 	t := c.unfinished[r.ID.Seq]
@@ -90,21 +90,21 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		p.request.Answered(now, from.Replica)
 		p.noteAnswer()
 	}
-	g.repliesEarly = r.Early
+	shard.repliesEarly = r.Early
 	c.paths.countVote(now, p, r.Status)
 	if r.Saves > 0 {
-		g.earlySaves = r.Saves
+		shard.earlySaves = r.Saves
 	}
-	if p.session == g.session {
+	if p.session == shard.session {
 		// An answer after a long outage says nothing about the present. onMissing drops the session
 		// if it has expired.
-		g.usedAt = max(g.usedAt, t.begun)
+		shard.usedAt = max(shard.usedAt, t.begun)
 		// A late reply may have a lower level. The level of another session means nothing, because
 		// a shard that has lost its data begins at a lower level again.
-		g.level = max(g.level, r.Level)
+		shard.level = max(shard.level, r.Level)
 	}
 	if t.rank != 0 && c.operations[t.token].transaction == t && (r.Status == txn.StatusYes || r.Status == txn.StatusCommitted) {
-		c.turns.used(t.rank, g.id)
+		c.turns.used(t.rank, shard.id)
 	}
 	c.hot.learn(p, r)
 	if r.Awaited {
@@ -139,7 +139,7 @@ func (c *Coordinator) onStatus(now wire.Time, p *participant, r *txn.TxnReply) {
 		c.onMismatch(p)
 	case txn.StatusFull:
 		if p.request != nil {
-			p.request.Cause = Cause{Group: p.shard.id, Status: r.Status}
+			p.request.Cause = Cause{Shard: p.shard.id, Status: r.Status}
 			c.sender.BackOff(now, &p.request.Request)
 		}
 	default:
@@ -183,7 +183,7 @@ func (c *Coordinator) onYes(now wire.Time, p *participant, r *txn.TxnReply) {
 	case t.stage == stageUncertain && t.lostState:
 		// Nobody knows the vote of the participant that lost its state. The others settle the
 		// transaction by transaction recovery.
-		p.request.Cause = Cause{Group: p.shard.id, Status: r.Status, Detail: "a participant has lost its data; the others are about to settle the transaction"}
+		p.request.Cause = Cause{Shard: p.shard.id, Status: r.Status, Detail: "a participant has lost its data; the others are about to settle the transaction"}
 		c.sender.Postpone(now, &p.request.Request, times.RecoveryPause)
 	case t.stage == stageUncertain && p.request.Kind == wire.KindResolve:
 		// It is prepared here and never will be where there is no record, so it must abort. This
@@ -285,7 +285,7 @@ func (c *Coordinator) onMismatch(p *participant) {
 		c.ignore(IgnoredContradiction)
 		return
 	}
-	t.cause = Cause{Group: p.shard.id, Status: txn.StatusMismatch, Detail: "another client has the same ID"}
+	t.cause = Cause{Shard: p.shard.id, Status: txn.StatusMismatch, Detail: "another client has the same ID"}
 	c.setOutcome(t, Completion{Result: ResultMismatch, Shard: p.shard.id})
 	for i := range t.participants {
 		c.dropRequest(&t.participants[i])

@@ -42,7 +42,7 @@ func firstCause(requests []*request) Cause {
 			return req.Cause
 		}
 	}
-	return Cause{Group: requests[0].Shard.ID, Silent: true}
+	return Cause{Shard: requests[0].Shard.ID, Silent: true}
 }
 
 // release forgets a request that is answered or whose answer is no longer needed.
@@ -102,14 +102,14 @@ func (t *transaction) abortIfOverloaded(now wire.Time, c *Coordinator) {
 // dataLost completes the operations that wait for a request to a shard that has lost its data. The
 // request goes on, if it is not a read.
 func (c *Coordinator) dataLost(now wire.Time, req *request) {
-	switch g := c.shards[req.Shard.ID]; {
+	switch shard := c.shards[req.Shard.ID]; {
 	case req.read != nil:
 		c.endRead(req.read, Completion{Result: ResultRejected, Shard: req.Shard.ID, Cause: req.Cause})
 	case req.prober != nil:
 		req.prober.probed(now, c, req.Cause)
-	case req == g.opening:
-		for len(g.waiting) > 0 {
-			c.abandon(g.waiting[0], ResultRejected, req.Cause)
+	case req == shard.opening:
+		for len(shard.waiting) > 0 {
+			c.abandon(shard.waiting[0], ResultRejected, req.Cause)
 		}
 	case req.participant != nil && req.participant.transaction.reported != 0: // nobody waits
 	case req.Kind == wire.KindSubmit || req.Kind == wire.KindPrepare:
@@ -125,12 +125,12 @@ func (c *Coordinator) refusedRequest(from Target, r *txn.Refusal) *request {
 	case wire.KindSetUser, wire.KindSetGate:
 		return c.requests[r.ID.Seq]
 	case wire.KindOpenSession:
-		if g := c.shards[from.Shard]; g != nil && r.ID.Seq == g.first {
-			return g.opening
+		if shard := c.shards[from.Shard]; shard != nil && r.ID.Seq == shard.first {
+			return shard.opening
 		}
 	case wire.KindEndSession:
-		if g := c.shards[from.Shard]; g != nil && r.ID.Seq == g.first {
-			return g.ending
+		if shard := c.shards[from.Shard]; shard != nil && r.ID.Seq == shard.first {
+			return shard.ending
 		}
 	default:
 		if r.ID.Client != c.cfg.Client {

@@ -80,8 +80,8 @@ func (c *Coordinator) onPage(now wire.Time, from Target, body []byte) {
 	}
 	rd.Pages[req.slots[0]] = r
 	rd.Consistent = rd.Consistent && pageIsCurrent(&r, req.known, len(rd.Pages) == 1)
-	if g := c.shard(from.Shard); req.Shard == g.route { // a copy may still await a rollback
-		c.ticks.learn(rd, g, confirmed && r.Linearizable, r.At.Op, r.Changed)
+	if shard := c.shard(from.Shard); req.Shard == shard.route { // a copy may still await a rollback
+		c.ticks.learn(rd, shard, confirmed && r.Linearizable, r.At.Op, r.Changed)
 	}
 	c.answered(now, req, from, ResultValues)
 }

@@ -59,12 +59,12 @@ type shard struct {
 }
 
 func (c *Coordinator) shard(id wire.ShardID) *shard {
-	g := c.shards[id]
-	if g == nil {
-		g = &shard{id: id, route: c.sender.Shard(id)}
-		c.shards[id] = g
+	s := c.shards[id]
+	if s == nil {
+		s = &shard{id: id, route: c.sender.Shard(id)}
+		c.shards[id] = s
 	}
-	return g
+	return s
 }
 
 // Level returns the feature level that a shard has last reported. [Coordinator.CommitTimestamp]
@@ -74,40 +74,40 @@ func (c *Coordinator) Level(id wire.ShardID) wire.Level { return c.shard(id).lev
 // ready reports whether a transaction can use the session. A session that was idle for too long may
 // have expired, and then the outcome of the transaction would be unknown. But a new session would
 // end the old one, with the records from which this client has yet to learn an outcome.
-func (g *shard) ready(now wire.Time, maxIdle wire.Duration, deletesOnly bool) bool {
-	if g.session == 0 || g.opening != nil || g.deletesOnly && !deletesOnly {
+func (s *shard) ready(now wire.Time, maxIdle wire.Duration, deletesOnly bool) bool {
+	if s.session == 0 || s.opening != nil || s.deletesOnly && !deletesOnly {
 		return false
 	}
-	return g.undecided > 0 || now.Sub(g.usedAt) < maxIdle
+	return s.undecided > 0 || now.Sub(s.usedAt) < maxIdle
 }
 
 // openSession requests a new session, unless this is under way. The sequence number in the request
 // is not used for anything else. Transactions that wait for the session get higher ones.
-func (c *Coordinator) openSession(now wire.Time, g *shard, deletesOnly bool) {
-	if g.opening != nil {
+func (c *Coordinator) openSession(now wire.Time, shard *shard, deletesOnly bool) {
+	if shard.opening != nil {
 		return
 	}
-	if g.ending != nil { // the new session replaces the old one
-		c.release(g.ending)
-		g.ending = nil
+	if shard.ending != nil { // the new session replaces the old one
+		c.release(shard.ending)
+		shard.ending = nil
 	}
-	g.session, g.first, g.openingForDeletes = 0, c.nextSeq, deletesOnly
+	shard.session, shard.first, shard.openingForDeletes = 0, c.nextSeq, deletesOnly
 	c.nextSeq++
-	body := txn.OpenSession{Client: c.cfg.Client, First: g.first, DeletesOnly: deletesOnly, Credential: c.cfg.Credential, Salt: c.salt}
-	g.opening = c.pool.getRequest()
-	g.opening.Kind, g.opening.Shard = wire.KindOpenSession, g.route
-	g.opening.Body = txn.OpenSessionBody.Append(g.opening.Body, &body)
-	c.sender.Send(now, &g.opening.Request)
+	body := txn.OpenSession{Client: c.cfg.Client, First: shard.first, DeletesOnly: deletesOnly, Credential: c.cfg.Credential, Salt: c.salt}
+	shard.opening = c.pool.getRequest()
+	shard.opening.Kind, shard.opening.Shard = wire.KindOpenSession, shard.route
+	shard.opening.Body = txn.OpenSessionBody.Append(shard.opening.Body, &body)
+	c.sender.Send(now, &shard.opening.Request)
 }
 
 // awaitFloor asks again for a session that a shard has opened below [feature.Oldest]. Only a node
 // of an earlier release does that, and it could give a transaction another meaning. No transaction
 // goes without a session, so all other code can rely on that level.
-func (c *Coordinator) awaitFloor(now wire.Time, g *shard, level wire.Level) {
-	g.opening.Cause = Cause{Group: g.id, Reason: txn.ReasonNotReady, Detail: fmt.Sprintf(
+func (c *Coordinator) awaitFloor(now wire.Time, shard *shard, level wire.Level) {
+	shard.opening.Cause = Cause{Shard: shard.id, Reason: txn.ReasonNotReady, Detail: fmt.Sprintf(
 		"the shard is at feature level %d, and this client needs %d: upgrade and start all its nodes, and remove feature-level from their config files",
 		level, feature.Oldest)}
-	c.sender.BackOff(now, &g.opening.Request)
+	c.sender.BackOff(now, &shard.opening.Request)
 }
 
 func (c *Coordinator) onSession(now wire.Time, from Target, body []byte) {
@@ -116,26 +116,26 @@ func (c *Coordinator) onSession(now wire.Time, from Target, body []byte) {
 		c.ignore(IgnoredMalformed)
 		return
 	}
-	g := c.shards[from.Shard]
-	if g == nil || r.Client != c.cfg.Client {
+	shard := c.shards[from.Shard]
+	if shard == nil || r.Client != c.cfg.Client {
 		c.ignore(IgnoredStranger)
 		return
 	}
-	if g.opening == nil || r.First != g.first {
+	if shard.opening == nil || r.First != shard.first {
 		c.ignore(IgnoredLate)
 		return
 	}
-	g.opening.Answered(now, from.Replica)
+	shard.opening.Answered(now, from.Replica)
 	if r.Level < feature.Oldest {
-		c.awaitFloor(now, g, r.Level)
+		c.awaitFloor(now, shard, r.Level)
 		return
 	}
-	c.releaseOpening(g)
-	g.session, g.generation, g.usedAt, g.deletesOnly = r.Session, r.Generation, now, r.Reserved
-	g.level = r.Level
-	waiting := g.waiting
-	g.waiting = nil
-	if g.deletesOnly { // the others would replace the session, so they must come later
+	c.releaseOpening(shard)
+	shard.session, shard.generation, shard.usedAt, shard.deletesOnly = r.Session, r.Generation, now, r.Reserved
+	shard.level = r.Level
+	waiting := shard.waiting
+	shard.waiting = nil
+	if shard.deletesOnly { // the others would replace the session, so they must come later
 		slices.SortStableFunc(waiting, func(a, b *transaction) int { return deletesFirst(a) - deletesFirst(b) })
 	}
 	for _, t := range waiting {
@@ -144,9 +144,9 @@ func (c *Coordinator) onSession(now wire.Time, from Target, body []byte) {
 }
 
 // releaseOpening releases an answered OpenSession.
-func (c *Coordinator) releaseOpening(g *shard) {
-	c.release(g.opening)
-	g.opening = nil
+func (c *Coordinator) releaseOpening(shard *shard) {
+	c.release(shard.opening)
+	shard.opening = nil
 }
 
 func deletesFirst(t *transaction) int {
@@ -159,13 +159,13 @@ func deletesFirst(t *transaction) int {
 // sessionRefused handles a shard that has no place for another session. Waiting transactions fail.
 // Those that only delete may have waited for an ordinary session. They try again and ask for a
 // reserved place.
-func (c *Coordinator) sessionRefused(now wire.Time, g *shard, status txn.Status) {
-	c.releaseOpening(g)
-	waiting := g.waiting
-	g.waiting = nil
+func (c *Coordinator) sessionRefused(now wire.Time, shard *shard, status txn.Status) {
+	c.releaseOpening(shard)
+	waiting := shard.waiting
+	shard.waiting = nil
 	for _, t := range waiting {
-		if !t.deletesOnly || g.openingForDeletes {
-			c.abandon(t, ResultOverloaded, noPlace(g, status))
+		if !t.deletesOnly || shard.openingForDeletes {
+			c.abandon(t, ResultOverloaded, noPlace(shard, status))
 		}
 	}
 	for _, t := range waiting {
@@ -176,16 +176,16 @@ func (c *Coordinator) sessionRefused(now wire.Time, g *shard, status txn.Status)
 }
 
 // sessionDenied handles a shard that opens no session, because the credential is revoked.
-func (c *Coordinator) sessionDenied(g *shard) {
-	cause := g.opening.Cause
-	c.releaseOpening(g)
-	for len(g.waiting) > 0 {
-		c.abandon(g.waiting[0], ResultRejected, cause)
+func (c *Coordinator) sessionDenied(shard *shard) {
+	cause := shard.opening.Cause
+	c.releaseOpening(shard)
+	for len(shard.waiting) > 0 {
+		c.abandon(shard.waiting[0], ResultRejected, cause)
 	}
 }
 
-func noPlace(g *shard, status txn.Status) Cause {
-	return Cause{Group: g.id, Status: status, Detail: "the shard has too many clients, or too many from the address of this one"}
+func noPlace(shard *shard, status txn.Status) Cause {
+	return Cause{Shard: shard.id, Status: status, Detail: "the shard has too many clients, or too many from the address of this one"}
 }
 
 // End ends the client's sessions, so that the shards need not keep them until they expire. Use it
@@ -198,20 +198,20 @@ func noPlace(g *shard, status txn.Status) Cause {
 // else that is still on its way names a session that is closed, and is refused.
 func (c *Coordinator) End(now wire.Time) {
 	var shards []*shard
-	for _, g := range c.shards {
-		settled := g.unfinished == 0
-		if g.session != 0 && g.opening == nil && len(g.waiting) == 0 && settled {
-			shards = append(shards, g)
+	for _, s := range c.shards {
+		settled := s.unfinished == 0
+		if s.session != 0 && s.opening == nil && len(s.waiting) == 0 && settled {
+			shards = append(shards, s)
 		}
 	}
 	slices.SortFunc(shards, func(a, b *shard) int { return cmp.Compare(a.id, b.id) })
-	for _, g := range shards {
-		body := txn.EndSession{Client: c.cfg.Client, First: g.first, Session: g.session, LowWater: c.lowWaterMark(), Credential: c.cfg.Credential}
-		g.session = 0
-		g.ending = c.pool.getRequest()
-		g.ending.Kind, g.ending.Shard = wire.KindEndSession, g.route
-		g.ending.Body = txn.EndSessionBody.Append(g.ending.Body, &body)
-		c.sender.Send(now, &g.ending.Request)
+	for _, s := range shards {
+		body := txn.EndSession{Client: c.cfg.Client, First: s.first, Session: s.session, LowWater: c.lowWaterMark(), Credential: c.cfg.Credential}
+		s.session = 0
+		s.ending = c.pool.getRequest()
+		s.ending.Kind, s.ending.Shard = wire.KindEndSession, s.route
+		s.ending.Body = txn.EndSessionBody.Append(s.ending.Body, &body)
+		c.sender.Send(now, &s.ending.Request)
 	}
 	c.check()
 }
@@ -220,8 +220,8 @@ func (c *Coordinator) End(now wire.Time) {
 // are being opened, which [Coordinator.End] cannot end yet.
 func (c *Coordinator) Ending() int {
 	n := 0
-	for _, g := range c.shards {
-		if g.ending != nil || g.opening != nil {
+	for _, shard := range c.shards {
+		if shard.ending != nil || shard.opening != nil {
 			n++
 		}
 	}

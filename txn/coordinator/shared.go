@@ -61,11 +61,11 @@ func (c *Coordinator) MayMerge(now wire.Time, shards []wire.ShardID, work *txn.W
 		if c.unusable(id) {
 			return false
 		}
-		g := c.shard(id)
-		if !g.ready(now, c.cfg.SessionIdle, false) || g.route.Lost() {
+		shard := c.shard(id)
+		if !shard.ready(now, c.cfg.SessionIdle, false) || shard.route.Lost() {
 			return false
 		}
-		early = early && g.repliesEarly
+		early = early && shard.repliesEarly
 	}
 	if !early || work.Additions() > 0 {
 		return true

@@ -13,33 +13,33 @@ type ticks struct {
 
 // learn takes what an accepted answer says: its shard has applied an op, and its keys have not
 // changed after another one.
-func (t *ticks) learn(rd *read, g *shard, confirmed bool, applied, changed wire.Op) {
-	if applied > g.applied {
+func (t *ticks) learn(rd *read, shard *shard, confirmed bool, applied, changed wire.Op) {
+	if applied > shard.applied {
 		t.now++
-		g.applied = applied
-		g.heard.Add(applied, t.now)
+		shard.applied = applied
+		shard.heard.Add(applied, t.now)
 	}
-	if !confirmed || applied == 0 || applied.Generation() != g.applied.Generation() {
+	if !confirmed || applied == 0 || applied.Generation() != shard.applied.Generation() {
 		rd.Span = fastpath.Span{}
 	} else if rd.Span.From != 0 {
-		rd.Span.From = max(rd.Span.From, t.since(g, changed))
+		rd.Span.From = max(rd.Span.From, t.since(shard, changed))
 	}
 }
 
 // since returns from when on a value was true that is still there, and has not changed after an op.
 // A move carries no tombstones, so nothing is known about the time before the present layout.
-func (t *ticks) since(g *shard, changed wire.Op) fastpath.Tick {
-	if at := g.heard.Since(changed); at != 0 {
+func (t *ticks) since(shard *shard, changed wire.Op) fastpath.Tick {
+	if at := shard.heard.Since(changed); at != 0 {
 		return max(at, t.layoutAt)
 	}
 	return t.now + 1
 }
 
 // SpanOf is [ReadResult.Span] for one value of a shared read at a shard.
-func (c *Coordinator) SpanOf(done *Completion, g wire.ShardID, value int) fastpath.Span {
+func (c *Coordinator) SpanOf(done *Completion, shard wire.ShardID, value int) fastpath.Span {
 	span, v := done.Span, &done.Values[value]
 	if span.From != 0 && v.Found {
-		span.From = c.ticks.since(c.shard(g), v.At.Op)
+		span.From = c.ticks.since(c.shard(shard), v.At.Op)
 	}
 	return span
 }

@@ -19,8 +19,8 @@ func (c *Coordinator) split(work *txn.Work) []Part {
 	if len(work.Ranges) > 0 {
 		panic("coordinator: the ranges of a transaction must be passed by shard")
 	}
-	if g, ok := c.onlyShard(work); ok {
-		c.pool.onePart[0] = Part{Shard: g, Work: *work}
+	if shard, ok := c.onlyShard(work); ok {
+		c.pool.onePart[0] = Part{Shard: shard, Work: *work}
 		return c.pool.onePart[:]
 	}
 	var parts []Part
@@ -37,40 +37,40 @@ func (c *Coordinator) split(work *txn.Work) []Part {
 }
 
 // onlyShard returns the shard that owns all keys of work, if there is one.
-func (c *Coordinator) onlyShard(work *txn.Work) (g wire.ShardID, ok bool) {
+func (c *Coordinator) onlyShard(work *txn.Work) (shard wire.ShardID, ok bool) {
 	for i := range work.Writes {
 		owner := c.owner(work.Writes[i].Key)
-		if i > 0 && owner != g {
+		if i > 0 && owner != shard {
 			return 0, false
 		}
-		g = owner
+		shard = owner
 	}
 	for i := range work.Reads {
 		owner := c.owner(work.Reads[i].Key)
-		if i+len(work.Writes) > 0 && owner != g {
+		if i+len(work.Writes) > 0 && owner != shard {
 			return 0, false
 		}
-		g = owner
+		shard = owner
 	}
-	return g, len(work.Reads)+len(work.Writes) > 0
+	return shard, len(work.Reads)+len(work.Writes) > 0
 }
 
 // owner returns the owner of a key, or nobody.
 func (c *Coordinator) owner(key []byte) wire.ShardID {
-	if g, ok := c.layout.Of(key); ok {
-		return g
+	if shard, ok := c.layout.Of(key); ok {
+		return shard
 	}
 	return nobody
 }
 
 // workFor returns the work of a shard. It adds the part if it is missing.
-func workFor(parts *[]Part, g wire.ShardID) *txn.Work {
+func workFor(parts *[]Part, shard wire.ShardID) *txn.Work {
 	for i := range *parts {
-		if (*parts)[i].Shard == g {
+		if (*parts)[i].Shard == shard {
 			return &(*parts)[i].Work
 		}
 	}
-	*parts = append(*parts, Part{Shard: g})
+	*parts = append(*parts, Part{Shard: shard})
 	return &(*parts)[len(*parts)-1].Work
 }
 

@@ -173,9 +173,9 @@ func (t *transaction) enter(next stage) {
 	t.stage = next
 }
 
-func (t *transaction) participant(g wire.ShardID) *participant {
+func (t *transaction) participant(shard wire.ShardID) *participant {
 	for i := range t.participants {
-		if t.participants[i].shard.id == g {
+		if t.participants[i].shard.id == shard {
 			return &t.participants[i]
 		}
 	}

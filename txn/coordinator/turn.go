@@ -28,7 +28,7 @@ type openTurn struct {
 // needs another shard that does not serve.
 func (t *openTurn) spreadsOutage(now wire.Time, c *Coordinator, needs []wire.ShardID) bool {
 	cause, down := c.Down(now, ClassRead, needs...)
-	return down && slices.ContainsFunc(t.shards, func(g wire.ShardID) bool { return g != cause.Group })
+	return down && slices.ContainsFunc(t.shards, func(shard wire.ShardID) bool { return shard != cause.Shard })
 }
 
 // isIgnored reports whether a turn at several shards waits for one that says nothing about it. A
@@ -68,7 +68,7 @@ func (c *Coordinator) TakeTurn(now wire.Time, token uint64, r *turn.Request) {
 		c.turns.open = slices.Insert(c.turns.open, i, &openTurn{rank: r.Rank})
 	}
 	t := c.turns.open[i]
-	t.shards = slices.DeleteFunc(t.shards, func(g wire.ShardID) bool { return r.Find(g) != nil })
+	t.shards = slices.DeleteFunc(t.shards, func(shard wire.ShardID) bool { return r.Find(shard) != nil })
 	t.tellEnd(c)
 	t.shards, t.length, t.asking = t.shards[:0], r.Length, &read{token: token, turn: t}
 	t.pipelined = len(r.Reads) > 0
@@ -123,7 +123,7 @@ func (c *Coordinator) UseInTurn(now wire.Time, rank uint64, shards []wire.ShardI
 // used records that a transaction has succeeded at a shard, which has ended its turn there.
 func (all *turns) used(rank uint64, at wire.ShardID) {
 	if i, found := all.search(rank); found {
-		all.open[i].shards = slices.DeleteFunc(all.open[i].shards, func(g wire.ShardID) bool { return g == at })
+		all.open[i].shards = slices.DeleteFunc(all.open[i].shards, func(shard wire.ShardID) bool { return shard == at })
 	}
 }
 
@@ -179,9 +179,9 @@ func (c *Coordinator) tickTurns(now wire.Time) {
 // a transaction of some age is open. Zero means none. Replicas remember that for some seconds.
 func (c *Coordinator) KeepVersionsAt(wanted func(wire.ShardID) bool, time txn.Timestamp, age wire.Duration) {
 	body := txn.AppendRead(nil, txn.KeepVersions{Since: time, Age: age})
-	for g := range wire.ShardID(c.layout.Shards()) {
-		if wanted(g) && !c.removed(g) {
-			c.sender.TellAll(c.shard(g).route, wire.KindRead, body)
+	for shard := range wire.ShardID(c.layout.Shards()) {
+		if wanted(shard) && !c.removed(shard) {
+			c.sender.TellAll(c.shard(shard).route, wire.KindRead, body)
 		}
 	}
 }

@@ -8,13 +8,13 @@ import (
 
 // Users reads a page of a shard's user records into reply. The result is [ResultValues]. The
 // coordinator sets the nonce.
-func (c *Coordinator) Users(now wire.Time, token uint64, g wire.ShardID, page perm.UsersRequest, reply *perm.UsersReply) {
+func (c *Coordinator) Users(now wire.Time, token uint64, shard wire.ShardID, page perm.UsersRequest, reply *perm.UsersReply) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(true).callers) {
 		return
 	}
 	rd := &read{token: token}
-	req := c.addRequest(rd, wire.KindUsers, g)
+	req := c.addRequest(rd, wire.KindUsers, shard)
 	page.Nonce, req.users = req.nonce, reply
 	req.Body = perm.UsersRequestBody.Append(req.Body, &page)
 	c.sendRead(now, rd, ResultValues)
@@ -33,13 +33,13 @@ func (c *Coordinator) onUsers(now wire.Time, from Target, body []byte) {
 // SetUsers stores user records at a shard, at most a [perm.Page]. After [ResultCommitted] they
 // are on its disks. After [ResultOverloaded] some have found no room. It needs no session, because
 // it is idempotent. Even after [ResultCancelled] the records may be stored.
-func (c *Coordinator) SetUsers(now wire.Time, token uint64, g wire.ShardID, records []perm.Encoded) {
+func (c *Coordinator) SetUsers(now wire.Time, token uint64, shard wire.ShardID, records []perm.Encoded) {
 	defer c.check()
 	if !c.admit(token, c.limitFor(true).callers) {
 		return
 	}
 	rd := &read{token: token}
-	req := c.addRequest(rd, wire.KindSetUser, g)
+	req := c.addRequest(rd, wire.KindSetUser, shard)
 	req.Held = true
 	req.Body = perm.SetUserBody.Append(req.Body, &perm.SetUser{Nonce: req.nonce, Credential: c.cfg.Credential, Records: records})
 	c.sendRead(now, rd, ResultCommitted)
@@ -51,7 +51,7 @@ func (c *Coordinator) onUsersSet(now wire.Time, from Target, r *txn.TxnReply) {
 	case r.Status == txn.StatusCommitted:
 		c.answered(now, req, from, ResultCommitted)
 	case r.Status == txn.StatusFull:
-		req.Cause = Cause{Group: from.Shard, Detail: "the shard has no room for more credentials: revoke some"}
+		req.Cause = Cause{Shard: from.Shard, Detail: "the shard has no room for more credentials: revoke some"}
 		c.answered(now, req, from, ResultOverloaded)
 	default:
 		c.ignore(IgnoredMalformed)

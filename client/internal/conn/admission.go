@@ -72,8 +72,8 @@ type claim struct {
 // add takes a new call. It returns the lane in which the call waits, or nil if it must start.
 func (a *admission) add(now wire.Time, k *Call) (full *lane) {
 	k.place = place{claims: k.claims[:0], started: now}
-	for _, g := range k.shards {
-		k.claims = append(k.claims, claim{lane: a.lane(laneID{g, k.traits})})
+	for _, shard := range k.shards {
+		k.claims = append(k.claims, claim{lane: a.lane(laneID{shard, k.traits})})
 	}
 	full = a.obstacle(now, k)
 	if full == nil {
@@ -108,7 +108,7 @@ func (a *admission) obstacle(now wire.Time, k *Call) *lane {
 		}
 	}
 	if cause, down := a.outage(now, k); down {
-		return k.claimAt(cause.Group).lane
+		return k.claimAt(cause.Shard).lane
 	}
 	if at, ok := a.coord.MakeRoom(now, k.class, k.shards); !ok {
 		return k.claimAt(at).lane
@@ -126,7 +126,7 @@ func (a *admission) outage(now wire.Time, k *Call) (coordinator.Cause, bool) {
 }
 
 // claimAt returns a claim of a call that has not started.
-func (k *Call) claimAt(g wire.ShardID) *claim { return &k.claims[slices.Index(k.shards, g)] }
+func (k *Call) claimAt(shard wire.ShardID) *claim { return &k.claims[slices.Index(k.shards, shard)] }
 
 // isOpen reports whether the first call of a lane may go.
 func (a *admission) isOpen(now wire.Time, l *lane) bool {

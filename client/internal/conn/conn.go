@@ -127,7 +127,7 @@ func newCoordinator(d *Discovery, known *txn.TopologyReply, proposalKeys func() 
 		Client:     txn.ClientID(max(e.Random(), 1)), // 0 is not a valid ID
 		Credential: d.Base.Login().Ticket().Credential,
 		Map:        known.Layout().Bootstrap(),
-		Replicas:   func(g wire.ShardID) int { return known.Topology.Replicas(topology.ID(g)) },
+		Replicas:   func(shard wire.ShardID) int { return known.Topology.Replicas(topology.ID(shard)) },
 		Epoch:      known.Epoch,
 		Proof:      d.Base.Proof(),
 		Rand:       rand.New(rand.NewPCG(e.Random(), e.Random())),

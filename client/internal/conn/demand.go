@@ -163,16 +163,16 @@ func (d *demand) addRanges(parts []coordinator.Part) (bytes int) {
 }
 
 func (d *demand) addKey(l *slots.Layout, key []byte) (bytes int) {
-	g, owned := l.Of(key)
+	shard, owned := l.Of(key)
 	if !owned {
-		g = noShard
+		shard = noShard
 	}
-	d.addShard(g)
+	d.addShard(shard)
 	return entryBytes + len(key)
 }
 
-func (d *demand) addShard(g wire.ShardID) {
-	if i, found := slices.BinarySearch(d.shards, g); !found {
-		d.shards = slices.Insert(d.shards, i, g)
+func (d *demand) addShard(shard wire.ShardID) {
+	if i, found := slices.BinarySearch(d.shards, shard); !found {
+		d.shards = slices.Insert(d.shards, i, shard)
 	}
 }

@@ -56,13 +56,13 @@ type memberDistances []*distance
 // distances returns those of all shards.
 func (all basePorts) distances(t *topology.Topology) []memberDistances {
 	shards := make([]memberDistances, len(t.Groups))
-	for g := range shards {
-		for _, name := range t.Groups[g].Members {
+	for shard := range shards {
+		for _, name := range t.Groups[shard].Members {
 			d := new(distance)
 			if node, ok := t.Node(name); ok {
 				d = &all.find(node.Host, node.Port).distance
 			}
-			shards[g] = append(shards[g], d)
+			shards[shard] = append(shards[shard], d)
 		}
 	}
 	return shards

@@ -197,9 +197,9 @@ func DecodeTopology(body []byte) (r txn.TopologyReply, ok bool) {
 	if len(body) == 0 || txn.TopologyReplyBody.Decode(body, &r) != nil {
 		return r, false
 	}
-	for id, g := range r.Topology.Groups {
+	for id, shard := range r.Topology.Groups {
 		unlisted := func(name string) bool { _, ok := r.Topology.Node(name); return !ok }
-		if len(g.Members) == 0 && !r.Slots.Removed(wire.ShardID(id)) || len(g.Members) > topology.MaxReplicas || slices.ContainsFunc(g.Members, unlisted) {
+		if len(shard.Members) == 0 && !r.Slots.Removed(wire.ShardID(id)) || len(shard.Members) > topology.MaxReplicas || slices.ContainsFunc(shard.Members, unlisted) {
 			return r, false
 		}
 	}
@@ -216,10 +216,10 @@ func (c *Conn) relocate(now wire.Time, before *txn.TopologyReply) {
 	f.distances = f.ports.distances(&top)
 	f.ports.announce(c.base, &top, c.addrs)
 	moved := false
-	for g := range wire.ShardID(len(c.addrs)) {
-		if int(g) >= len(old) || !slices.Equal(c.addrs[g], old[g]) || before.Epoch(g) != f.known.Epoch(g) {
+	for shard := range wire.ShardID(len(c.addrs)) {
+		if int(shard) >= len(old) || !slices.Equal(c.addrs[shard], old[shard]) || before.Epoch(shard) != f.known.Epoch(shard) {
 			moved = true
-			c.coord.Relocate(now, g)
+			c.coord.Relocate(now, shard)
 		}
 	}
 	if moved && f.datagramBytes > transport.LimitBytes { // it looks at all interfaces

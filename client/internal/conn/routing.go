@@ -31,13 +31,13 @@ func (c *Conn) setLayout(now wire.Time) {
 
 // ShardOf returns the owner of a key. For a key that is on its way it returns the last one.
 func (p *Routing) ShardOf(key string) wire.ShardID {
-	g, ok := p.layout.Of([]byte(key))
+	shard, ok := p.layout.Of([]byte(key))
 	if !ok {
-		if g, _ = p.complete.Of([]byte(key)); p.layout.Entry(g).Removed {
+		if shard, _ = p.complete.Of([]byte(key)); p.layout.Entry(shard).Removed {
 			return 0
 		}
 	}
-	return g
+	return shard
 }
 
 // Layout returns the owners of the slots.
@@ -56,8 +56,8 @@ func (c *Conn) Layout() *slots.Layout { return c.routing.Load().layout }
 func (c *Conn) Topology() *topology.Topology { return c.topology.Load() }
 
 // Level returns the feature level in the last answer of a shard.
-func (c *Conn) Level(g wire.ShardID) wire.Level {
+func (c *Conn) Level(shard wire.ShardID) wire.Level {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.coord.Level(g)
+	return c.coord.Level(shard)
 }

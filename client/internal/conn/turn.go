@@ -9,8 +9,8 @@ import (
 // This file is about the turns of transactions at contended keys, see package turn.
 
 // Rank returns the rank of a transaction that began at a time, by the clocks of a shard.
-func (c *Conn) Rank(g wire.ShardID, began time.Time) uint64 {
-	return c.rankAt(g, wire.Time(began.Sub(c.epoch)))
+func (c *Conn) Rank(shard wire.ShardID, began time.Time) uint64 {
+	return c.rankAt(shard, wire.Time(began.Sub(c.epoch)))
 }
 
 func (c *Conn) rankAtKey(now wire.Time, key string) uint64 {
@@ -20,9 +20,9 @@ func (c *Conn) rankAtKey(now wire.Time, key string) uint64 {
 // rankAt returns the rank of a transaction that began at a time of the loop: that time by the
 // clocks of a shard. The nanoseconds keep the ranks of one process apart, and those of different
 // ones by chance.
-func (c *Conn) rankAt(g wire.ShardID, began wire.Time) uint64 {
+func (c *Conn) rankAt(shard wire.ShardID, began wire.Time) uint64 {
 	const spread, step = 1000, 7 // nested calls take the ranks between two steps
-	at, _ := c.routing.Load().clocks[g].At(began, 0)
+	at, _ := c.routing.Load().clocks[shard].At(began, 0)
 	return uint64(max(at-at%spread, spread)) + step*c.env.Serial()%spread
 }
 

@@ -24,9 +24,9 @@ type Shards uint64
 const AllShards = ^Shards(0)
 
 // With returns a set that also has a shard.
-func (s Shards) With(g wire.ShardID) Shards { return s | 1<<(g%64) }
+func (s Shards) With(shard wire.ShardID) Shards { return s | 1<<(shard%64) }
 
-func (s Shards) has(g wire.ShardID) bool { return s.With(g) == s }
+func (s Shards) has(shard wire.ShardID) bool { return s.With(shard) == s }
 
 // need says which versions a reader needs: those since a commit time, or since a time of the loop.
 type need struct {
