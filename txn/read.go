@@ -217,8 +217,8 @@ type ReadReply struct {
 	Applied, Changed wire.Op
 	// Skipped has the bit 1<<i if the value of key i of a shared read is missing.
 	Skipped uint64
-	// Skips is always set. Without it, clients of the last release give up late shared reads.
-	Skips bool
+	// Unused keeps the places of the following fields, because the encoding is positional.
+	Unused bool
 	// Granted: the client has the turn for which it has asked, or a reservation. For a user who may
 	// not read all keys, Stable has the ranges of the request that it may read.
 	Granted bool
@@ -251,7 +251,7 @@ func (r *ReadReply) fields(c codec.Coder) []byte {
 	codec.Uint(&c, &r.Applied)
 	codec.Uint(&c, &r.Changed)
 	codec.Uint(&c, &r.Skipped)
-	c.Bool(&r.Skips)
+	c.Bool(&r.Unused)
 	if optional > 0 {
 		c.Bool(&r.Granted)
 	}

@@ -108,6 +108,6 @@ func onCachedReply(now wire.Time, c *Coordinator, from Target, body []byte) {
 	c.stats.CachedReads++
 	reply := c.pool.getReadReply()
 	reply.Values = append(reply.Values, v)
-	reply.Applied, reply.Changed, reply.Skips = applied, v.At.Op, true
+	reply.Applied, reply.Changed = applied, v.At.Op
 	req.takeValues(now, c, from, reply, confirmed)
 }

@@ -111,7 +111,6 @@ func (l *Leader) sendValues(r *read, w *waiter, reply *txn.ReadReply, size int) 
 	if reply.Uncommitted != 0 || l.shard.NotDurable.Has(reply.Changed) {
 		reply.Applied = 0 // so the answer saves no validation
 	}
-	reply.Skips = true
 	reply.Terms = l.fast.terms(r)
 	if r.Cache != 0 {
 		reply.Cache = l.Cache.offer(r, reply)

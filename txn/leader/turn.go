@@ -146,7 +146,7 @@ func (q turnQuery) answer(l *Leader, r *read, w *waiter) {
 		q.keysQuery.answer(l, r, w)
 		return
 	}
-	m := txn.ReadReply{Nonce: r.nonce, Applied: l.state.Applied(), Skips: true, Granted: r.place.Granted()}
+	m := txn.ReadReply{Nonce: r.nonce, Applied: l.state.Applied(), Granted: r.place.Granted()}
 	if _, limited := l.readable(r.from); limited {
 		m.Stable = r.place.Stable
 	}
