@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/anodekv/anode/txn"
@@ -18,8 +17,6 @@ import (
 type Version int64
 
 // Lookup is [Client.Get] that also returns the key's version and expiry.
-//
-// It fails with [ErrUnsupported] if the node that answers is too old to tell versions.
 func (c *Client) Lookup(ctx context.Context, key string) (Pair, error) {
 	if err := c.checkKey("get", key); err != nil {
 		return Pair{}, err
@@ -35,14 +32,11 @@ func lookUp(ctx context.Context, c *Client, how txn.ReadOptions, key string) (Pa
 		return Pair{}, err
 	}
 	defer c.conn.Release(k)
-	v, version := &k.Done.Values[0], Version(k.Done.Versions[0])
-	switch {
-	case !v.Found:
+	v := &k.Done.Values[0]
+	if !v.Found {
 		return Pair{}, newError("get", key, ErrNotFound, nil)
-	case version == 0:
-		return Pair{}, newError("get", key, ErrUnsupported, errors.New("the shard's leader is too old to tell versions: upgrade all nodes"))
 	}
-	return Pair{Key: key, Value: v.Value, Expires: c.timeOf(txn.Expiry(v.Expires)), Version: version}, nil
+	return Pair{Key: key, Value: v.Value, Expires: c.timeOf(txn.Expiry(v.Expires)), Version: Version(v.Version)}, nil
 }
 
 // Lookup is [Snapshot.Get] that also returns the version and the expiry that the key had.
@@ -119,7 +113,7 @@ func (t *Txn) fetchVersion(ctx context.Context, key string) error {
 	switch {
 	case hasKind(err, ErrNotFound), err == nil && !bytes.Equal(now.Value, e.value):
 		return newError("get", key, ErrConflict, nil)
-	case err != nil && !hasKind(err, ErrUnsupported):
+	case err != nil:
 		t.failed = err
 	}
 	e.version = now.Version

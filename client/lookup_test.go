@@ -14,7 +14,6 @@ import (
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/testutil/mutant"
 	"github.com/anodekv/anode/internal/wire"
-	"github.com/anodekv/anode/txn"
 )
 
 // versioned is a cluster of two shards. a is a key of the first one, and b of the second.
@@ -120,20 +119,6 @@ var versionScenarios = []struct {
 		}
 	}},
 	{"the first condition that fails is named", "requirement-hides-earlier own-write-keeps-version", requirementsRunInOrder},
-	{"a node that ignores the request for versions is noticed", "missing-version-unnoticed", func(v *versioned) {
-		v.write("1", v.a)
-		v.on(0, func(g *fakeShard) {
-			g.watch = func(fr wire.Frame) {
-				var m txn.ReadRequest
-				if fr.Kind == wire.KindRead && txn.ReadRequestBody.Decode(fr.Body, &m) == nil && m.Versions {
-					fr.Body[len(fr.Body)-1] = wire.AppendValue(nil, new(struct{ No bool }))[1]
-				}
-			}
-		})
-		tx := v.db.Begin()
-		ensure(errors.Is(second(v.db.Lookup(v.ctx, v.a)), client.ErrUnsupported) && errors.Is(second(tx.Lookup(v.ctx, v.a)), client.ErrUnsupported))
-		ensure(errors.Join(second(tx.Get(v.ctx, v.a)), tx.Commit(v.ctx)) == nil)
-	}},
 	{"busy callers edit each version once", "requirements-merge", func(v *versioned) {
 		version := v.write("1", v.a)
 		var done atomic.Int32

@@ -17,8 +17,6 @@ import (
 // Call it before you write the key. Afterwards the key has no version until the commit, so the
 // condition is false, unless it asks for the absence of a key that the transaction has deleted. In
 // a [Client.View], Require looks the key up, and fails at once.
-//
-// The commit fails with [ErrUnsupported] if the key's shard is below feature level 18.
 func (t *Txn) Require(ctx context.Context, key string, version Version) error {
 	const op = "require"
 	if err := t.checkWithKey(ctx, op, key); err != nil {

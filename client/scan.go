@@ -31,8 +31,7 @@ type Pair struct {
 	Value []byte
 	// Expires is when the key expires, see [Txn.Expires]. The zero time means never.
 	Expires time.Time
-	// Version names the value. It is 0 if the transaction has written the key itself, or if the
-	// node that has answered a scan is too old to tell versions.
+	// Version names the value. It is 0 if the transaction has written the key itself.
 	Version Version
 }
 

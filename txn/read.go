@@ -205,6 +205,9 @@ type Value struct {
 	At      Position
 	Value   []byte
 	Expires Timestamp // 0 is never
+	// Version is set if the read has asked for it, and the value is committed. On the wire it is in
+	// the Versions of the [ReadReply].
+	Version Timestamp
 }
 
 // ReadReply answers a [KeysRequest] with one value per key, in the same order.
@@ -233,6 +236,15 @@ type ReadReply struct {
 	// Versions has the [Timestamp] of each value if the request has asked for that. It is 0 for a
 	// key that is absent or only announced.
 	Versions []int64
+}
+
+// Value returns all that the reply says about key i.
+func (r *ReadReply) Value(i int) Value {
+	v := r.Values[i]
+	if i < len(r.Versions) {
+		v.Version = Timestamp(r.Versions[i])
+	}
+	return v
 }
 
 func (v *Value) fields(c codec.Coder) []byte {

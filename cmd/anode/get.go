@@ -103,7 +103,7 @@ func lookUpRecords(ctx context.Context, tx *client.Txn, keys []string) ([]record
 	records := make([]record, len(keys))
 	for i, key := range keys {
 		pair, err := tx.Lookup(ctx, key)
-		if err != nil && !errors.Is(err, client.ErrNotFound) && !errors.Is(err, client.ErrUnsupported) {
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
 			return nil, err
 		}
 		records[i] = found(key, values[i])

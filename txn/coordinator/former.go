@@ -39,10 +39,8 @@ func (c *Coordinator) askFormerOwners(now wire.Time, rd *read, part *keyPart, q 
 // onFormerValue handles the answer to such a scan.
 func (c *Coordinator) onFormerValue(now wire.Time, from Target, req *request, page *txn.ScanReply) {
 	if len(page.Pairs) > 0 {
-		req.read.Values[req.slots[0]] = txn.Value{Found: true, Value: page.Pairs[0].Value, Expires: page.Pairs[0].Expires}
-		if req.read.Versions != nil {
-			req.read.Versions[req.slots[0]] = page.Pairs[0].Version
-		}
+		pair := &page.Pairs[0]
+		req.read.Values[req.slots[0]] = txn.Value{Found: true, Value: pair.Value, Expires: pair.Expires, Version: pair.Version}
 	} else if page.More { // it says nothing about the key
 		c.ignore(IgnoredMalformed)
 		return

@@ -81,9 +81,6 @@ func newRead(token uint64, how *txn.ReadOptions, keys, shards int) *read {
 	if keys != 1 {
 		rd.Values, rd.requests = make([]txn.Value, keys), make([]*request, 0, shards)
 	}
-	if how.Versions {
-		rd.Versions = make([]txn.Timestamp, keys)
-	}
 	return rd
 }
 
@@ -237,12 +234,9 @@ func (c *Coordinator) onValues(now wire.Time, from Target, body []byte) {
 func (req *request) takeValues(now wire.Time, c *Coordinator, from Target, r *txn.ReadReply, confirmed bool) {
 	for i, slot := range req.slots {
 		v := &req.read.Values[slot]
-		*v = r.Values[i]
+		*v = r.Value(i)
 		if r.Uncommitted&(1<<i) != 0 {
 			req.read.Uncommitted = append(req.read.Uncommitted, slot)
-		}
-		if req.read.Versions != nil && i < len(r.Versions) {
-			req.read.Versions[slot] = txn.Timestamp(r.Versions[i])
 		}
 		if v.Value != nil { // it is part of the datagram, which is reused
 			v.Value = append(make([]byte, 0, len(v.Value)), v.Value...)

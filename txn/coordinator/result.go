@@ -104,9 +104,6 @@ type ReadResult struct {
 	// Uncommitted has the indices of the Values that are only announced, and may never be
 	// committed. Only reads in a pipelined turn get those.
 	Uncommitted []int
-	// Versions are those of the Values, if the read has asked for them. One is 0 if the key is
-	// absent, or if its value is uncommitted.
-	Versions []txn.Timestamp
 	// Pages is the result of a scan, in the order of the requested pages.
 	Pages []txn.ScanReply
 
