@@ -157,6 +157,10 @@ func (p *blackout) cutPower(late *host) {
 	if late == nil && p.w.chance(0.4) {
 		p.missing = p.c.hosts[p.w.rand.Intn(len(p.c.hosts))]
 	}
+	// At the first level the logs have no entry. Such a shard begins again only with all members.
+	if p.plan().storedLevel == feature.First && len(p.cuts) == 1 {
+		p.missing = nil
+	}
 	for _, h := range p.c.hosts {
 		for _, s := range h.hosted {
 			s.journal.waiting, s.journal.size, s.lost = nil, 0, true
