@@ -27,7 +27,7 @@ import (
 var (
 	// ErrSilent means that a node does not answer.
 	ErrSilent = errors.New("no answer")
-	// ErrOldVersion means that a node runs a version of anode that does not report its status.
+	// ErrOldVersion is never returned, because all supported nodes report their status.
 	ErrOldVersion = errors.New("runs an older version of anode, which does not report its status to clients")
 )
 

@@ -42,8 +42,8 @@ type Config struct {
 	// LogOnly, if set, reports whether new transactions must do without the fast path, and new
 	// reads without questions to followers.
 	LogOnly func() bool
-	// Doubts gets the answers that reads with the option ConfirmLater have used before followers had
-	// confirmed them. It must be set for such reads.
+	// Doubts gets the answers that reads with the option ConfirmLater have used before followers
+	// had confirmed them. It must be set for such reads.
 	Doubts *fastpath.Doubts
 	// CountsAsSmall, if set, reports whether a read or a scan should end with
 	// [Completion.AnswerBytes] rather than wait at a leader for room for a large answer.

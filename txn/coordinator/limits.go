@@ -58,7 +58,7 @@ type Class uint8
 const (
 	ClassRead   Class = iota // it writes nothing
 	ClassWrite               // a transaction with writes
-	ClassDelete              // it may use the reserve, as [Coordinator.CommitTimestamp] does
+	ClassDelete              // it may use the reserve, as [Coordinator.Timestamp] does
 	Classes
 )
 

@@ -99,9 +99,6 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		// An answer after a long outage says nothing about the present. onMissing drops the session
 		// if it has expired.
 		shard.usedAt = max(shard.usedAt, t.begun)
-		// A late reply may have a lower level. The level of another session means nothing, because
-		// a shard that has lost its data begins at a lower level again.
-		shard.level = max(shard.level, r.Level)
 	}
 	if t.rank != 0 && c.operations[t.token].transaction == t && (r.Status == txn.StatusYes || r.Status == txn.StatusCommitted) {
 		c.turns.used(t.rank, shard.id)

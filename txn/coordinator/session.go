@@ -25,7 +25,6 @@ type shard struct {
 	// session is the op that opened the session, or 0 if there is none.
 	session    wire.Op
 	generation wire.Generation // of the shard when it opened the session
-	level      wire.Level      // of the shard in its last answer
 	first      uint64          // the sequence number in the last OpenSession
 	usedAt     wire.Time       // when the session was last known to be valid
 	// deletesOnly means that the session admits only transactions that delete, because it takes a
@@ -66,10 +65,6 @@ func (c *Coordinator) shard(id wire.ShardID) *shard {
 	}
 	return s
 }
-
-// Level returns the feature level that a shard has last reported. [Coordinator.CommitTimestamp]
-// makes it report again.
-func (c *Coordinator) Level(id wire.ShardID) wire.Level { return c.shard(id).level }
 
 // ready reports whether a transaction can use the session. A session that was idle for too long may
 // have expired, and then the outcome of the transaction would be unknown. But a new session would
@@ -132,7 +127,6 @@ func (c *Coordinator) onSession(now wire.Time, from Target, body []byte) {
 	}
 	c.releaseOpening(shard)
 	shard.session, shard.generation, shard.usedAt, shard.deletesOnly = r.Session, r.Generation, now, r.Reserved
-	shard.level = r.Level
 	waiting := shard.waiting
 	shard.waiting = nil
 	if shard.deletesOnly { // the others would replace the session, so they must come later

@@ -54,10 +54,3 @@ func (c *Conn) Layout() *slots.Layout { return c.routing.Load().layout }
 
 // Topology returns the present nodes and members. The caller must not change them.
 func (c *Conn) Topology() *topology.Topology { return c.topology.Load() }
-
-// Level returns the feature level in the last answer of a shard.
-func (c *Conn) Level(shard wire.ShardID) wire.Level {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.coord.Level(shard)
-}

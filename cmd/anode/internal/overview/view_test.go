@@ -2,6 +2,7 @@ package overview
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -194,20 +195,22 @@ func TestWhatAnOperatorReads(t *testing.T) {
 				"failure: n3 does not answer: start it, or look at the network"},
 			verdict: "shards 0-1 of 2 do not serve; n1, n2 and n3 do not answer",
 		},
-		"an old version": {
-			happens: func(s *client.ClusterStatus) { s.Nodes[2] = client.NodeStatus{Err: client.ErrOldVersion} },
+		"a report that fails": {
+			happens: func(s *client.ClusterStatus) {
+				s.Nodes[2] = client.NodeStatus{Err: errors.New("its report is malformed")}
+			},
 			rows:    []string{"0 n1 n1 n2 n3(unknown) 25,012 ok", "1 n1 n1 n2 n3(unknown) 25,012 ok"},
-			lines:   []string{"failure: n3: runs an older version of anode, which does not report its status to clients"},
+			lines:   []string{"failure: n3: its report is malformed"},
 			verdict: "n3 does not report",
 		},
-		"only old versions": {
+		"only reports that fail": {
 			happens: func(s *client.ClusterStatus) {
 				for i := range s.Nodes {
-					s.Nodes[i] = client.NodeStatus{Err: client.ErrOldVersion}
+					s.Nodes[i] = client.NodeStatus{Err: errors.New("its report is malformed")}
 				}
 			},
 			rows:    []string{"0 - n1(unknown) n2(unknown) n3(unknown) - its nodes do not report it", "1 - n1(unknown) n2(unknown) n3(unknown) - its nodes do not report it"},
-			lines:   []string{"failure: n1,n2,n3: runs an older version of anode, which does not report its status to clients"},
+			lines:   []string{"failure: n1,n2,n3: its report is malformed"},
 			verdict: "n1, n2 and n3 do not report",
 		},
 	} {
