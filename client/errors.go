@@ -217,8 +217,8 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 	}
 	if done.Cause != (coordinator.Cause{}) {
 		e.Cause = Obstacle{done.Cause}
-		if done.Cause.Shard < topology.Slots { // otherwise the key has no owner
-			e.Shard = int64(done.Cause.Shard)
+		if done.Cause.Group < topology.Slots { // otherwise the key has no owner
+			e.Shard = int64(done.Cause.Group)
 		}
 	}
 	if done.Blocked {
@@ -238,7 +238,7 @@ func failure(op, key string, done *coordinator.Completion, ctxErr error) *Error 
 		e.Key, e.Shard = string(done.Key), int64(done.Shard)
 	}
 	if done.Cause.Reason == txn.ReasonStranded { // the error names the shard that is at fault
-		e.Shard = int64(done.Cause.Shard)
+		e.Shard = int64(done.Cause.Group)
 	}
 	return e
 }

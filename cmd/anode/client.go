@@ -247,7 +247,7 @@ func explain(err error, timeout time.Duration) error {
 	case errors.Is(err, context.DeadlineExceeded):
 		err = fmt.Errorf("%w (--timeout is %v)", err, timeout)
 		if why, ok := errors.AsType[client.Obstacle](err); ok && (why.Reason == txn.ReasonNotLeader || why.Silent) {
-			err = fmt.Errorf("%w\nHint: shard %d has no leader; see 'anode status'", err, uint32(why.Shard))
+			err = fmt.Errorf("%w\nHint: shard %d has no leader; see 'anode status'", err, uint32(why.Group))
 		}
 	}
 	return err

@@ -281,10 +281,10 @@ func (c *Coordinator) hasRoomFor(now wire.Time, k *call) bool {
 func (c *Coordinator) NoRoom(now wire.Time, class coordinator.Class, shards []wire.ShardID) coordinator.Cause {
 	at, _ := c.MakeRoom(now, class, shards)
 	// Unless that shard is silent itself, it waits for the oldest transaction, wherever that is.
-	if cause := c.Obstacle(); cause.Shard == at || cause.Silent && c.StuckAt(now, at) == 0 {
+	if cause := c.Obstacle(); cause.Group == at || cause.Silent && c.StuckAt(now, at) == 0 {
 		return cause
 	}
-	return coordinator.Cause{Shard: at, Detail: "too many transactions of this client are unfinished"}
+	return coordinator.Cause{Group: at, Detail: "too many transactions of this client are unfinished"}
 }
 
 // Tick sends the calls that have arrived, and does what [coordinator.Coordinator.Tick] does. It
@@ -339,7 +339,7 @@ func (c *Coordinator) Cancel(now wire.Time, token uint64) {
 		c.Coordinator.Cancel(now, token)
 		return
 	}
-	done := coordinator.Completion{Result: coordinator.ResultCancelled, Shard: k.cause.Shard, Cause: k.cause}
+	done := coordinator.Completion{Result: coordinator.ResultCancelled, Shard: k.cause.Group, Cause: k.cause}
 	is := func(other *call) bool { return other == k }
 	switch {
 	case k.state == batched && k.commits:
@@ -347,22 +347,22 @@ func (c *Coordinator) Cancel(now wire.Time, token uint64) {
 		return
 	case k.state == batched: // its batches end when they are answered or overdue
 		done.Cause = c.CauseOfRead(k.batches[0].token)
-		done.Shard = done.Cause.Shard
+		done.Shard = done.Cause.Group
 		k.leaveBatches()
 	case k.state == lone:
 		c.lone = slices.DeleteFunc(c.lone, is)
 		if cause, down := c.Down(now, coordinator.ClassWrite, k.shards...); down {
-			done.Shard, done.Cause = cause.Shard, cause
+			done.Shard, done.Cause = cause.Group, cause
 		} else if k.commits && !c.hasRoomFor(now, k) {
 			done = coordinator.Completion{Result: coordinator.ResultOverloaded, Cause: c.NoRoom(now, coordinator.ClassWrite, k.shards)}
 		} else if i := slices.IndexFunc(k.failed, c.IsFinishing); i >= 0 {
 			done.Cause = c.CauseOfTransaction(k.failed[i])
-			done.Shard = done.Cause.Shard
+			done.Shard = done.Cause.Group
 		}
 	case k.counter != nil:
 		k.counter.calls, c.due = slices.DeleteFunc(k.counter.calls, is), true
 		done.Cause = c.CauseOfRead(k.counter.token)
-		done.Shard = done.Cause.Shard
+		done.Shard = done.Cause.Group
 	case k.commits:
 		c.commits = slices.DeleteFunc(c.commits, is)
 	default:

@@ -322,7 +322,7 @@ func (c *Coordinator) retry(k *call, done *coordinator.Completion) {
 		c.complete(k, done)
 		return
 	case k.cancelled:
-		c.complete(k, &coordinator.Completion{Result: coordinator.ResultCancelled, Shard: k.cause.Shard, Cause: k.cause})
+		c.complete(k, &coordinator.Completion{Result: coordinator.ResultCancelled, Shard: k.cause.Group, Cause: k.cause})
 		return
 	}
 	c.stats.Resent++

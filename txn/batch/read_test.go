@@ -227,7 +227,7 @@ func readsAreCancelledAlone() {
 	p.Cancel(c.now, sent)
 	p.iterate()
 	p.expect(coordinator.ResultCancelled, unsent, sent)
-	expect(p.done[sent].Cause.Silent && p.done[sent].Cause.Shard == 1, "the cause is %+v", p.done[sent].Cause)
+	expect(p.done[sent].Cause.Silent && p.done[sent].Cause.Group == 1, "the cause is %+v", p.done[sent].Cause)
 	p.settle()
 	p.expect(coordinator.ResultValues, stays)
 	p.expectSent(2, wire.KindRead)

@@ -93,7 +93,7 @@ func (p *participant) stopDeferring(now wire.Time, c *Coordinator) {
 func (t *transaction) blockedBy() (Cause, bool) {
 	for i := range t.participants {
 		if shard := t.participants[i].shard; shard.aside.blocked > 0 {
-			return Cause{Shard: shard.id, Detail: "it has earlier transactions of this client that wait for a shard that does not serve"}, true
+			return Cause{Group: shard.id, Detail: "it has earlier transactions of this client that wait for a shard that does not serve"}, true
 		}
 	}
 	return Cause{}, false

@@ -126,7 +126,7 @@ func keepWriting(t *testing.T, withdrawable bool) string {
 			return wrong
 		}
 		if withdrawable && len(shards) > 1 { // those were withdrawn, and take no places
-			if cause, down := o.client.c.Down(o.now, ClassWrite, 0, 2); !down || cause.Shard != 2 {
+			if cause, down := o.client.c.Down(o.now, ClassWrite, 0, 2); !down || cause.Group != 2 {
 				return "a further write would not wait for the shard that is down"
 			}
 		} else if done := o.write("refused", shards...); done.Result != ResultOverloaded {

@@ -125,7 +125,7 @@ func (c *Coordinator) proceed(now wire.Time, t *transaction) {
 	for i := range t.participants {
 		shard := t.participants[i].shard
 		if shard.route.Lost() {
-			c.abandon(t, ResultRejected, Cause{Shard: shard.id, Reason: txn.ReasonDataLoss})
+			c.abandon(t, ResultRejected, Cause{Group: shard.id, Reason: txn.ReasonDataLoss})
 			return
 		}
 		if shard.ready(now, c.cfg.SessionIdle, t.deletesOnly) {
@@ -220,7 +220,7 @@ func (t *transaction) tooFarAhead(c *Coordinator) bool {
 }
 
 func (c *Coordinator) tooLarge(shard wire.ShardID, size int) Cause {
-	return Cause{Shard: shard, Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("a request of %d bytes, limit %d", size, c.cfg.MaxBody)}
+	return Cause{Group: shard, Reason: txn.ReasonTooLarge, Detail: fmt.Sprintf("a request of %d bytes, limit %d", size, c.cfg.MaxBody)}
 }
 
 // encode returns the requests for the participants: a Submit for one, a Prepare for each of
@@ -327,5 +327,5 @@ func (c *Coordinator) abandon(t *transaction, result Result, cause Cause) {
 		c.awaitingSession--
 	}
 	t.enter(stageFinished)
-	c.complete(Completion{Token: t.token, Result: result, Shard: cause.Shard, Cause: cause})
+	c.complete(Completion{Token: t.token, Result: result, Shard: cause.Group, Cause: cause})
 }

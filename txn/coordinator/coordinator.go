@@ -223,7 +223,7 @@ func (c *Coordinator) Cancel(now wire.Time, token uint64) {
 	case o.lookup != nil:
 		c.cancelLookup(o.lookup)
 	case o.suspended != nil:
-		c.complete(Completion{Token: token, Result: ResultCancelled, Shard: o.suspended.Shard, Cause: *o.suspended})
+		c.complete(Completion{Token: token, Result: ResultCancelled, Shard: o.suspended.Group, Cause: *o.suspended})
 	}
 	c.sendDue(now)
 	c.check()

@@ -17,7 +17,7 @@ func (c *Coordinator) askFormerOwners(now wire.Time, rd *read, part *keyPart, q 
 	// The keys have one present owner, so they have the same candidates.
 	shards, err := c.layout.OwnersSince(slots.OfKey(part.keys[0]), int64(q.Time))
 	if errors.Is(err, slots.ErrRemoved) {
-		cause := Cause{Shard: part.shard, Reason: txn.ReasonTooOld, Detail: err.Error()}
+		cause := Cause{Group: part.shard, Reason: txn.ReasonTooOld, Detail: err.Error()}
 		c.complete(Completion{Token: rd.token, Result: ResultRejected, Shard: part.shard, Cause: cause})
 		return false
 	}

@@ -21,7 +21,7 @@ import (
 const nobody = wire.ShardID(math.MaxUint32)
 
 // noOwner is the cause of an operation for which the layout lacks an owner.
-var noOwner = Cause{Shard: nobody, Detail: "hash slots are moving, and no shard has taken them yet: see `anode status`"}
+var noOwner = Cause{Group: nobody, Detail: "hash slots are moving, and no shard has taken them yet: see `anode status`"}
 
 // moves is what the coordinator knows about moves of slots.
 type moves struct {
@@ -121,7 +121,7 @@ func (c *Coordinator) suspendFor(now wire.Time, token uint64, parts []Part) bool
 }
 
 func wrongShard(shard wire.ShardID) Cause {
-	return Cause{Shard: shard, Reason: txn.ReasonWrongShard, Detail: "its hash slots have changed, and no node has named their owners yet"}
+	return Cause{Group: shard, Reason: txn.ReasonWrongShard, Detail: "its hash slots have changed, and no node has named their owners yet"}
 }
 
 // suspend lets an operation without requests wait for news.
@@ -167,8 +167,8 @@ func (c *Coordinator) completeOrSuspend(done Completion, mayWait bool) {
 	switch {
 	case done.Result != ResultRejected || done.Cause.Reason != txn.ReasonWrongShard || !c.moves.followed:
 		c.complete(done)
-	case mayWait && c.unusable(done.Cause.Shard):
-		c.addSuspended(done.Token, wrongShard(done.Cause.Shard))
+	case mayWait && c.unusable(done.Cause.Group):
+		c.addSuspended(done.Token, wrongShard(done.Cause.Group))
 	default:
 		c.complete(Completion{Token: done.Token, Result: ResultMoved})
 	}

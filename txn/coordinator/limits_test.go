@@ -70,7 +70,7 @@ func TestNoShardIsAskedToRememberTooMuch(t *testing.T) {
 	for g := range keys {
 		commit(g)
 		r := c.Ready()
-		if len(r.Send) != 0 || len(r.Done) != 1 || r.Done[0].Result != ResultOverloaded || r.Done[0].Cause.Shard != 0 || r.Done[0].ID != (txn.ID{}) {
+		if len(r.Send) != 0 || len(r.Done) != 1 || r.Done[0].Result != ResultOverloaded || r.Done[0].Cause.Group != 0 || r.Done[0].ID != (txn.ID{}) {
 			t.Errorf("shard %d: %+v", g, r)
 		}
 	}

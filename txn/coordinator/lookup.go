@@ -69,7 +69,7 @@ func (c *Coordinator) endLookup(l *lookup, done Completion) {
 
 func (c *Coordinator) cancelLookup(l *lookup) {
 	cause := firstCause(l.requests)
-	c.endLookup(l, Completion{Result: ResultUnknown, Shard: cause.Shard, Cause: cause})
+	c.endLookup(l, Completion{Result: ResultUnknown, Shard: cause.Group, Cause: cause})
 }
 
 // onOtherClient handles a shard's answer about another client's transaction.
@@ -96,7 +96,7 @@ func (c *Coordinator) onLookup(now wire.Time, l *lookup, from Target, r *txn.Txn
 	case txn.StatusNo, txn.StatusAborted:
 		c.endLookup(l, Completion{Result: ResultConflict, Shard: from.Shard, CommitResult: CommitResult{Key: r.Key}})
 	case txn.StatusYes:
-		req.Cause = Cause{Shard: from.Shard, Status: r.Status, Detail: "its participants are about to settle it"}
+		req.Cause = Cause{Group: from.Shard, Status: r.Status, Detail: "its participants are about to settle it"}
 		c.sender.Postpone(now, &req.Request, times.RecoveryPause)
 	case txn.StatusRefused, txn.StatusNone:
 		c.onNoRecord(l, req, r.Status)

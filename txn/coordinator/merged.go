@@ -137,7 +137,7 @@ func (c *Coordinator) Leave(token uint64) (done Completion, sent bool) {
 		return Completion{Token: token, Result: ResultCancelled}, false
 	}
 	cause := t.lastCause()
-	done = Completion{Token: token, Result: ResultCancelled, Shard: cause.Shard, Cause: cause}
+	done = Completion{Token: token, Result: ResultCancelled, Shard: cause.Group, Cause: cause}
 	if t.stage == stageNew {
 		return done, false
 	}

@@ -51,7 +51,7 @@ func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 	if done.Cause != (Cause{}) {
 		t.cause = done.Cause
 	} else if t.rejected != (Cause{}) {
-		done.Result, done.Shard = ResultRejected, t.rejected.Shard
+		done.Result, done.Shard = ResultRejected, t.rejected.Group
 		t.cause = t.rejected
 	}
 	c.setOutcome(t, done)
@@ -66,7 +66,7 @@ func (c *Coordinator) abort(now wire.Time, p *participant, r *txn.TxnReply) {
 func conflict(p *participant, r *txn.TxnReply) Completion {
 	done := Completion{Result: ResultConflict, Shard: p.shard.id, CommitResult: CommitResult{Key: r.Key, Failure: r.Failure, Blocked: r.Blocked}}
 	if r.Failure == txn.FailureDenied {
-		done.Result, done.Cause = ResultRejected, Cause{Shard: p.shard.id, Reason: txn.ReasonDenied, Detail: string(r.Denial)}
+		done.Result, done.Cause = ResultRejected, Cause{Group: p.shard.id, Reason: txn.ReasonDenied, Detail: string(r.Denial)}
 	} else if r.Failure != 0 {
 		done.Result = ResultFailed
 	} else if r.Stranded {
@@ -82,7 +82,7 @@ func (c *Coordinator) becomeUncertain(now wire.Time, p *participant, status txn.
 	p.vote = voteNoRecord
 	c.dropRequest(p)
 	t.abortedBy = p.shard.id
-	t.cause = Cause{Shard: p.shard.id, Status: status}
+	t.cause = Cause{Group: p.shard.id, Status: status}
 	t.endVoting(c)
 	t.enter(stageUncertain)
 	c.askAll(now, t, wire.KindResolve)
@@ -114,7 +114,7 @@ func (c *Coordinator) finishIfDone(t *transaction) {
 		}
 	}
 	if t.outcome.Result == 0 { // no participant has a record, or the sums were not known
-		done := Completion{Result: ResultUnknown, Shard: t.cause.Shard}
+		done := Completion{Result: ResultUnknown, Shard: t.cause.Group}
 		if sums, ok := t.sums(); ok && t.stage == stageCommitting {
 			done = Completion{Result: ResultCommitted, CommitResult: CommitResult{Time: t.time, Sums: sums}}
 		} else if t.neverVoted {
@@ -221,7 +221,7 @@ func (c *Coordinator) cancelTransaction(now wire.Time, t *transaction, cause Cau
 		c.abandon(t, ResultCancelled, cause)
 		return
 	}
-	c.complete(Completion{Token: t.token, ID: c.id(t), Result: ResultUnknown, Shard: cause.Shard, Cause: cause})
+	c.complete(Completion{Token: t.token, ID: c.id(t), Result: ResultUnknown, Shard: cause.Group, Cause: cause})
 	if t.stage != stageVoting {
 		return // the participants are being asked already
 	}
@@ -276,7 +276,7 @@ func (c *Coordinator) cancelOutcome(token uint64, t *transaction) {
 		t.askers = slices.Delete(t.askers, i, i+1)
 	}
 	cause := t.lastCause()
-	c.complete(Completion{Token: token, ID: c.id(t), Result: ResultUnknown, Shard: cause.Shard, Cause: cause})
+	c.complete(Completion{Token: token, ID: c.id(t), Result: ResultUnknown, Shard: cause.Group, Cause: cause})
 }
 
 // outcomes keeps the latest outcomes of transactions whose callers did not get them.

@@ -171,13 +171,13 @@ func (c *Coordinator) completeRead(rd *read, done Completion) {
 
 func (c *Coordinator) cancelRead(rd *read) {
 	cause := firstCause(rd.requests)
-	if shard := c.shards[cause.Shard]; cause.Reason == txn.ReasonQueued && shard.lateness.unanswered > 0 {
+	if shard := c.shards[cause.Group]; cause.Reason == txn.ReasonQueued && shard.lateness.unanswered > 0 {
 		cause = shard.lateness.cause // the turns before it wait for the outage, too
 	}
 	if rd.waitsForChanges() {
 		cause = Cause{}
 	}
-	c.endRead(rd, Completion{Result: ResultCancelled, Shard: cause.Shard, Cause: cause})
+	c.endRead(rd, Completion{Result: ResultCancelled, Shard: cause.Group, Cause: cause})
 }
 
 // answered removes an answered request from its read. If it was the last, the read is complete.

@@ -136,7 +136,7 @@ func (c *Coordinator) onStatus(now wire.Time, p *participant, r *txn.TxnReply) {
 		c.onMismatch(p)
 	case txn.StatusFull:
 		if p.request != nil {
-			p.request.Cause = Cause{Shard: p.shard.id, Status: r.Status}
+			p.request.Cause = Cause{Group: p.shard.id, Status: r.Status}
 			c.sender.BackOff(now, &p.request.Request)
 		}
 	default:
@@ -180,7 +180,7 @@ func (c *Coordinator) onYes(now wire.Time, p *participant, r *txn.TxnReply) {
 	case t.stage == stageUncertain && t.lostState:
 		// Nobody knows the vote of the participant that lost its state. The others settle the
 		// transaction by transaction recovery.
-		p.request.Cause = Cause{Shard: p.shard.id, Status: r.Status, Detail: "a participant has lost its data; the others are about to settle the transaction"}
+		p.request.Cause = Cause{Group: p.shard.id, Status: r.Status, Detail: "a participant has lost its data; the others are about to settle the transaction"}
 		c.sender.Postpone(now, &p.request.Request, times.RecoveryPause)
 	case t.stage == stageUncertain && p.request.Kind == wire.KindResolve:
 		// It is prepared here and never will be where there is no record, so it must abort. This
@@ -282,7 +282,7 @@ func (c *Coordinator) onMismatch(p *participant) {
 		c.ignore(IgnoredContradiction)
 		return
 	}
-	t.cause = Cause{Shard: p.shard.id, Status: txn.StatusMismatch, Detail: "another client has the same ID"}
+	t.cause = Cause{Group: p.shard.id, Status: txn.StatusMismatch, Detail: "another client has the same ID"}
 	c.setOutcome(t, Completion{Result: ResultMismatch, Shard: p.shard.id})
 	for i := range t.participants {
 		c.dropRequest(&t.participants[i])

@@ -42,7 +42,7 @@ func firstCause(requests []*request) Cause {
 			return req.Cause
 		}
 	}
-	return Cause{Shard: requests[0].Shard.ID, Silent: true}
+	return Cause{Group: requests[0].Shard.ID, Silent: true}
 }
 
 // release forgets a request that is answered or whose answer is no longer needed.

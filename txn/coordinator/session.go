@@ -99,7 +99,7 @@ func (c *Coordinator) openSession(now wire.Time, shard *shard, deletesOnly bool)
 // of an earlier release does that, and it could give a transaction another meaning. No transaction
 // goes without a session, so all other code can rely on that level.
 func (c *Coordinator) awaitFloor(now wire.Time, shard *shard, level wire.Level) {
-	shard.opening.Cause = Cause{Shard: shard.id, Reason: txn.ReasonNotReady, Detail: fmt.Sprintf(
+	shard.opening.Cause = Cause{Group: shard.id, Reason: txn.ReasonNotReady, Detail: fmt.Sprintf(
 		"the shard is at feature level %d, and this client needs %d: upgrade and start all its nodes, and remove feature-level from their config files",
 		level, feature.Oldest)}
 	c.sender.BackOff(now, &shard.opening.Request)
@@ -179,7 +179,7 @@ func (c *Coordinator) sessionDenied(shard *shard) {
 }
 
 func noPlace(shard *shard, status txn.Status) Cause {
-	return Cause{Shard: shard.id, Status: status, Detail: "the shard has too many clients, or too many from the address of this one"}
+	return Cause{Group: shard.id, Status: status, Detail: "the shard has too many clients, or too many from the address of this one"}
 }
 
 // End ends the client's sessions, so that the shards need not keep them until they expire. Use it

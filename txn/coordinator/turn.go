@@ -28,7 +28,7 @@ type openTurn struct {
 // needs another shard that does not serve.
 func (t *openTurn) spreadsOutage(now wire.Time, c *Coordinator, needs []wire.ShardID) bool {
 	cause, down := c.Down(now, ClassRead, needs...)
-	return down && slices.ContainsFunc(t.shards, func(shard wire.ShardID) bool { return shard != cause.Shard })
+	return down && slices.ContainsFunc(t.shards, func(shard wire.ShardID) bool { return shard != cause.Group })
 }
 
 // isIgnored reports whether a turn at several shards waits for one that says nothing about it. A

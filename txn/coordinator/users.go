@@ -51,7 +51,7 @@ func (c *Coordinator) onUsersSet(now wire.Time, from Target, r *txn.TxnReply) {
 	case r.Status == txn.StatusCommitted:
 		c.answered(now, req, from, ResultCommitted)
 	case r.Status == txn.StatusFull:
-		req.Cause = Cause{Shard: from.Shard, Detail: "the shard has no room for more credentials: revoke some"}
+		req.Cause = Cause{Group: from.Shard, Detail: "the shard has no room for more credentials: revoke some"}
 		c.answered(now, req, from, ResultOverloaded)
 	default:
 		c.ignore(IgnoredMalformed)

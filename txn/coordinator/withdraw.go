@@ -139,8 +139,8 @@ func (p *participant) lateAt(now wire.Time, c *Coordinator) (wire.Time, *request
 // blame records that a participant is the cause of a withdrawal. Its shard counts as down until it
 // has answered.
 func (p *participant) blame(cause Cause) {
-	if cause == (Cause{}) || cause.Shard != p.shard.id {
-		cause = Cause{Shard: p.shard.id, Silent: true}
+	if cause == (Cause{}) || cause.Group != p.shard.id {
+		cause = Cause{Group: p.shard.id, Silent: true}
 	}
 	l := &p.shard.lateness
 	if l.unanswered == 0 {
@@ -170,7 +170,7 @@ func (p *participant) noteAnswer() {
 // explains itself.
 func (t *transaction) explainWithdrawal(done *Completion, r *txn.TxnReply) {
 	if cause := t.withdrawal.cause; cause != (Cause{}) && r.Status != txn.StatusNo && done.Result == ResultConflict {
-		*done = Completion{Result: ResultConflict, Shard: cause.Shard, Outage: true}
+		*done = Completion{Result: ResultConflict, Shard: cause.Group, Outage: true}
 		t.cause = cause
 	}
 }
@@ -185,7 +185,7 @@ func (t *transaction) needsNoRecords() bool { return t.withdrawal.begun && t.sta
 func (c *Coordinator) Down(now wire.Time, class Class, shards ...wire.ShardID) (Cause, bool) {
 	for _, id := range shards {
 		if cause, down := c.shards[id].down(now, c.sender, class); down {
-			cause.Shard = id
+			cause.Group = id
 			return cause, true
 		}
 	}

@@ -261,7 +261,7 @@ var promptWithdrawals = []withdrawScenario{
 		s.pass(soon)
 		done := s.done[s.caller]
 		s.want(s.done[read].Result == ResultValues, "the read still waits")
-		s.want(done.Outage && done.Cause.Shard == shardB, fmt.Sprintf("the caller gets %+v", done))
+		s.want(done.Outage && done.Cause.Group == shardB, fmt.Sprintf("the caller gets %+v", done))
 		s.want(s.isDown(shardB) && !s.isDown(shardA), "the wrong shard counts as down")
 		s.ends(ResultConflict)
 		s.want(!s.isDown(shardB), "the shard stays down")
@@ -324,7 +324,7 @@ var promptWithdrawals = []withdrawScenario{
 		s.clients[owner].Cancel(s.now, queued)
 		s.settle()
 		cause := s.done[queued].Cause
-		s.want(cause.Shard == shardB && cause.Reason != txn.ReasonQueued, "it counts as a conflict")
+		s.want(cause.Group == shardB && cause.Reason != txn.ReasonQueued, "it counts as a conflict")
 	}},
 	{"or if a log is full", "full-log-is-awaited", func(s *story) {
 		s.shards[shardB].full = true
@@ -590,7 +590,7 @@ var promptWithdrawals = []withdrawScenario{
 		s.clients[outsider].Cancel(s.now, read)
 		s.settle()
 		cause := s.done[read].Cause
-		s.want(cause.Reason == txn.ReasonStranded && cause.Shard == shardB, fmt.Sprint("the read blames ", cause))
+		s.want(cause.Reason == txn.ReasonStranded && cause.Group == shardB, fmt.Sprint("the read blames ", cause))
 	}},
 	{"also if its disks hang", "hanging-disks-unnamed", func(s *story) {
 		s.shards[shardB].hangs = true
@@ -599,7 +599,7 @@ var promptWithdrawals = []withdrawScenario{
 		s.pass(2 * wire.Second)
 		write := s.write(outsider, "k", shardA)
 		cause := s.done[write].Cause
-		s.want(cause.Reason == txn.ReasonStranded && cause.Shard == shardB, fmt.Sprint("the write blames ", cause))
+		s.want(cause.Reason == txn.ReasonStranded && cause.Group == shardB, fmt.Sprint("the write blames ", cause))
 	}},
 }
 

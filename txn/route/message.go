@@ -29,7 +29,7 @@ type Outgoing struct {
 // Cause says why a request has no answer yet, or why it failed. The zero Cause means that nothing
 // is known to be wrong.
 type Cause struct {
-	Shard wire.ShardID
+	Group wire.ShardID // the shard; the name is public through client.Obstacle
 	// At most one of these is set: the reason of a refusal, the transaction's status at the shard,
 	// or that no answer came in time.
 	Reason txn.Reason
@@ -42,7 +42,7 @@ type Cause struct {
 // for another shard that does not serve.
 func Stranded(at, awaits wire.ShardID) Cause {
 	detail := fmt.Sprintf("a transaction that waits for it has locked a key at shard %d", uint32(at))
-	return Cause{Shard: awaits, Reason: txn.ReasonStranded, Detail: detail}
+	return Cause{Group: awaits, Reason: txn.ReasonStranded, Detail: detail}
 }
 
 // CauseOf returns the cause that a shard has named in a refusal.
@@ -50,7 +50,7 @@ func CauseOf(at wire.ShardID, why *txn.Refusal) Cause {
 	if why.Reason == txn.ReasonStranded {
 		return Stranded(at, wire.ShardID(why.Shard))
 	}
-	return Cause{Shard: at, Reason: why.Reason, Detail: why.Detail}
+	return Cause{Group: at, Reason: why.Reason, Detail: why.Detail}
 }
 
 func (c Cause) isLock() bool { return c.Reason == txn.ReasonLocked || c.Reason == txn.ReasonStranded }
@@ -70,5 +70,5 @@ func (c Cause) String() string {
 	if c.Detail != "" {
 		what += ": " + c.Detail
 	}
-	return fmt.Sprintf("shard %d: %s", uint32(c.Shard), what)
+	return fmt.Sprintf("shard %d: %s", uint32(c.Group), what)
 }

@@ -266,7 +266,7 @@ func (s *Sender) Tick(now wire.Time) {
 func (s *Sender) overdue(now wire.Time, r *Request) {
 	g := r.Shard
 	s.Stats.Overdue++
-	r.Cause = Cause{Shard: g.ID, Silent: true}
+	r.Cause = Cause{Group: g.ID, Silent: true}
 	r.missed(now)
 	r.tries++
 	r.timeOut(now)

@@ -142,11 +142,11 @@ func TestBackOffToTheOnlyReplicaGrows(t *testing.T) {
 // A request keeps the cause that the leader gave, even if it then reaches followers that merely do
 // not lead.
 func TestTheLeadersCauseIsKept(t *testing.T) {
-	waited := Cause{Shard: 2, Reason: txn.ReasonWaited, Detail: "the shard's clock has not reached the time asked for"}
-	full := Cause{Shard: 2, Reason: txn.ReasonOverloaded, Detail: "too many reads wait"}
-	notLeader := Cause{Shard: 2, Reason: txn.ReasonNotLeader}
-	closed := Cause{Shard: 2, Reason: txn.ReasonNotLeader, Detail: "the shard has lost its data"}
-	r := &Request{Cause: Cause{Shard: 2, Silent: true}}
+	waited := Cause{Group: 2, Reason: txn.ReasonWaited, Detail: "the shard's clock has not reached the time asked for"}
+	full := Cause{Group: 2, Reason: txn.ReasonOverloaded, Detail: "too many reads wait"}
+	notLeader := Cause{Group: 2, Reason: txn.ReasonNotLeader}
+	closed := Cause{Group: 2, Reason: txn.ReasonNotLeader, Detail: "the shard has lost its data"}
+	r := &Request{Cause: Cause{Group: 2, Silent: true}}
 	for i, c := range []struct{ next, want Cause }{
 		{notLeader, notLeader}, {waited, waited}, {notLeader, waited}, {full, full}, {notLeader, full}, {closed, closed},
 	} {

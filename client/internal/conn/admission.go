@@ -108,7 +108,7 @@ func (a *admission) obstacle(now wire.Time, k *Call) *lane {
 		}
 	}
 	if cause, down := a.outage(now, k); down {
-		return k.claimAt(cause.Shard).lane
+		return k.claimAt(cause.Group).lane
 	}
 	if at, ok := a.coord.MakeRoom(now, k.class, k.shards); !ok {
 		return k.claimAt(at).lane

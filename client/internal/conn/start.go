@@ -133,7 +133,7 @@ func (c *Conn) cancel(now wire.Time, k *Call) {
 func (c *Conn) refuse(now wire.Time, k *Call) {
 	done := coordinator.Completion{Token: k.token, Result: coordinator.ResultOverloaded, Shard: k.waitsIn.shard}
 	done.Cause = coordinator.Cause{
-		Shard:  done.Shard,
+		Group:  done.Shard,
 		Detail: fmt.Sprintf("nothing was sent: %d such requests wait for the shard in this client", k.waitsIn.waiting.len),
 	}
 	outage, down := c.coord.Down(now, k.class, k.shards...)
@@ -143,7 +143,7 @@ func (c *Conn) refuse(now wire.Time, k *Call) {
 		if outage.Detail == "" && !k.retried {
 			outage.Detail = done.Cause.Detail
 		}
-		done.Shard, done.Cause = outage.Shard, outage
+		done.Shard, done.Cause = outage.Group, outage
 	case c.coord.StuckAt(now, done.Shard) >= times.DownAfter:
 		done.Result = coordinator.ResultCancelled
 		done.Cause.Silent = true
