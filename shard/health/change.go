@@ -46,7 +46,7 @@ func (s *diagnosis) ofChange() admin.Problem {
 		p = s.problem(admin.CauseChangeWaits, admin.Warning, "the change of members waits for %s, because all of the next members must take part: start what is "+
 			"down, or plan without it with `anode node drain`, or end the change with `anode rebalance --cancel`", strings.Join(c.Nodes, ", "))
 	case status.WaitLevel:
-		p = s.problem(admin.CauseChangeWaits, admin.Warning, "the change of members waits for a higher feature level: `anode rebalance --dry-run` says which node holds it back")
+		p = s.problem(admin.CauseChangeWaits, admin.Warning, "the change of members waits for a higher feature level: upgrade and start all nodes, and remove feature-level from their config files")
 	case status.WaitSwitch:
 		p = s.problem(admin.CauseChangeWaits, admin.Warning, "the change of members does not take its next step: look at the disks of the members, or plan again with `anode rebalance`")
 	default:
