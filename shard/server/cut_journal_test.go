@@ -39,17 +39,25 @@ func (c *cluster) changeBalance(balance string) {
 	}
 }
 
+// cutRecords cuts a segment after its first block, or within it if the file has not grown yet.
+func cutRecords(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	return os.Truncate(path, min(4<<10, info.Size()/2))
+}
+
 // Only n0 and n1 have the new balance, and n0 loses the end of its journal. The shard must wait for
 // n1.
 func TestAJournalWithoutItsEndDoesNotCount(t *testing.T) {
 	t.Parallel()
-	cut := func(path string) error { return os.Truncate(path, 4<<10) }
 	for name, story := range map[string]struct {
 		end    func(*cluster, string)
 		damage func(path string) error
 	}{
-		"cut after a stop":     {(*cluster).stop, cut},
-		"cut after a kill":     {(*cluster).kill, cut},
+		"cut after a stop":     {(*cluster).stop, cutRecords},
+		"cut after a kill":     {(*cluster).kill, cutRecords},
 		"removed after a kill": {(*cluster).kill, os.Remove},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -93,8 +101,8 @@ func TestTheOnlyReplicaReportsALostEnd(t *testing.T) {
 	c.durability = server.Sync
 	c.startAll()
 	c.changeBalance("NEW")
-	c.kill("n0")
-	if err := os.Truncate(c.newestSegment("n0"), 64<<10); err != nil {
+	c.stop("n0") // so that the segment has the records, and not only the node log
+	if err := cutRecords(c.newestSegment("n0")); err != nil {
 		t.Fatal(err)
 	}
 	c.start("n0")
