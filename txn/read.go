@@ -5,8 +5,8 @@ import (
 	"github.com/anodekv/anode/internal/wire/codec"
 )
 
-// A read of keys, from the client's transaction to the leader and back. This file has all that a
-// new option needs on its way: its field, what it forbids, and its bytes.
+// A read of keys, from the client's transaction to the leader and back. docs/recipes.md says how to
+// add an option.
 
 // KeyRead is a read of keys. A transaction fills it, and the layers below pass it on unchanged.
 type KeyRead struct {
@@ -142,7 +142,7 @@ type ReadRequest struct {
 	Shared          bool
 	Ownership       wire.Op
 	Purpose         uint8
-	Turn            uint64
+	Turn            uint64 // of a read of keys: its Pipeline
 	Stable, Written []Range
 	Asks            bool
 	Small           bool
@@ -207,7 +207,7 @@ type Value struct {
 	Expires Timestamp // 0 is never
 	// Version is set if the read has asked for it, and the value is committed. On the wire it is in
 	// the Versions of the [ReadReply].
-	Version Timestamp
+	Version Timestamp `codec:"-"`
 }
 
 // ReadReply answers a [KeysRequest] with one value per key, in the same order.
@@ -215,8 +215,9 @@ type ReadReply struct {
 	Nonce  uint64
 	Values []Value
 	// Applied is the last op that the leader has applied. No op after Changed has written or
-	// deleted one of the keys. Both are 0 for reads of the past. Applied is also 0 if a power loss
-	// could take a value without the other shards' part of its transaction.
+	// deleted one of the keys. Both are 0 for reads of the past. Applied is also 0 if a value is
+	// uncommitted, or not yet on the disks of all shards that its transaction wrote. The client must
+	// then validate the read.
 	Applied, Changed wire.Op
 	// Skipped has the bit 1<<i if the value of key i of a shared read is missing.
 	Skipped uint64

@@ -32,7 +32,7 @@ func (l *Leader) readKeys(r *read, m *txn.KeysRequest) {
 
 func (keysQuery) denial(r *read, user *perm.Record) (key []byte, why string) {
 	for _, key := range r.Keys {
-		if !user.MayRead(key) && !(r.Shared && user.Valid()) { // see skips
+		if !user.MayRead(key) && !(r.Shared && user.Valid()) { // a shared read leaves such a key out
 			return key, user.Denial("read %.64q", key)
 		}
 	}
@@ -109,7 +109,7 @@ func (l *Leader) sendValues(r *read, w *waiter, reply *txn.ReadReply, size int) 
 		l.keepLast(0)
 	}
 	if reply.Uncommitted != 0 || l.shard.NotDurable.Has(reply.Changed) {
-		reply.Applied = 0 // so the answer saves no validation
+		reply.Applied = 0 // so the client must validate the read
 	}
 	reply.Terms = l.fast.terms(r)
 	if r.Cache != 0 {
