@@ -9,7 +9,7 @@ import (
 // each property with what evaluate does.
 type operation struct {
 	// level is the feature level from which on shards evaluate it. It is 0 if all shards that serve
-	// do. Package participant knows which of those old logs lack.
+	// do. Old logs may lack even such an operation, see txn/participant/replay.go.
 	level wire.Level
 	// relative means that the new value depends on the old one, and keeps its expiry. It adds a
 	// number to the old value, appends to it, or does neither.

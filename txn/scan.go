@@ -59,7 +59,7 @@ type ScanRequest struct {
 type Pair struct {
 	Key, Value []byte
 	Expires    Timestamp // 0 is never
-	Version    Timestamp // see [Require]; older servers send none
+	Version    Timestamp // see [Require]
 }
 
 // ScanReply answers a [ScanRequest] with one page.

@@ -42,7 +42,7 @@ func misjudgedRead(t *testing.T) string {
 		{"changed keys", 2, 10, 20, 11, true, false},
 		{"changed keys of one shard", 1, 10, 20, 11, true, true},
 		{"leaders that may be deposed", 2, 10, 10, 5, false, false},
-		{"older servers", 2, 10, 0, 0, true, false},
+		{"answers without positions", 2, 10, 0, 0, true, false},
 		{"versions that a rollback has brought back", 2, 10, next + 5, 5, true, false},
 		{"the same versions later", 2, next + 5, next + 5, 5, true, true},
 	} {

@@ -3,6 +3,7 @@ package config
 import (
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/server"
 )
@@ -184,7 +186,7 @@ func TestMistakes(t *testing.T) {
 		"part of a part":      {set("clock-drift", "0.5ppm"), "'clock-drift' is 0.5ppm: write whole parts"},
 		"drift from anywhere": {set("clock-drift", "NaN%"), "'clock-drift' is NaN%"},
 		"short timeout":       {set("transaction-timeout", "1ms"), "transaction-timeout is 1ms: must be between 10ms and 1m0s"},
-		"a later level":       {set("feature-level", "99"), "feature-level is 99: must be between 18 and 18"},
+		"a later level":       {set("feature-level", "99"), fmt.Sprintf("feature-level is 99: must be between 18 and %d", feature.Newest)},
 		"the first level":     {set("feature-level", "1"), "feature-level is 1, and shards serve only from level 18 on: remove the line"},
 		"an earlier level":    {set("feature-level", "17"), "feature-level is 17, and shards serve only from level 18 on: remove the line"},
 		"short session":       {set("session-timeout", "1s"), "session-timeout is 1s: must be between 1m0s and 24h0m0s"},
