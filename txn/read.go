@@ -216,8 +216,8 @@ type ReadReply struct {
 	Values []Value
 	// Applied is the last op that the leader has applied. No op after Changed has written or
 	// deleted one of the keys. Both are 0 for reads of the past. Applied is also 0 if a value is
-	// uncommitted, or not yet on the disks of all shards that its transaction wrote. The client must
-	// then validate the read.
+	// uncommitted, or not yet on the disks of all shards that its transaction wrote. The client
+	// must then validate the read.
 	Applied, Changed wire.Op
 	// Skipped has the bit 1<<i if the value of key i of a shared read is missing.
 	Skipped uint64

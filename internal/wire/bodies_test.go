@@ -43,7 +43,9 @@ func example(v reflect.Value, n int) {
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
-			example(v.Field(i), n)
+			if v.Type().Field(i).Tag.Get("codec") != "-" {
+				example(v.Field(i), n)
+			}
 		}
 	default:
 		panic("bodies hold no " + v.Kind().String())

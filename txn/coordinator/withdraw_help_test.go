@@ -76,14 +76,14 @@ type storyEntry struct {
 
 var storyLeader = leader.Config{LockTimeout: wire.Second, SessionTimeout: 60 * wire.Second}
 
-// newStory returns shards whose logs begin below the floor, and a client that has a session at
-// each.
+// newStory returns shards whose logs begin at a level without withdrawals, and a client that has a
+// session at each.
 func newStory() *story {
 	s := &story{now: wire.Time(wire.Second), keys: topology.NewMap(3), clients: map[int]*Coordinator{}, done: map[uint64]Completion{}}
 	for g := range s.shards {
 		s.shards[g] = &storyShard{testShard: newEmptyShard(wire.ShardID(g), s.keys, storyLeader)}
 		s.shards[g].Lead(s.now, 0)
-		for _, level := range []wire.Level{feature.Oldest - 1, feature.Newest} {
+		for _, level := range []wire.Level{feature.Withdraw - 1, feature.Newest} {
 			s.shards[g].append(s.now, [][]byte{raiseTo(level)})
 		}
 	}

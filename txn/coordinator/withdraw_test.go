@@ -196,7 +196,7 @@ var safeWithdrawals = []withdrawScenario{
 		s.lose(down(shardB))
 		s.leave()
 		s.lose(down(owner))
-		s.shards[shardA].log[1] = s.shards[shardA].log[0] // the copy stays below the floor
+		s.shards[shardA].log[1] = s.shards[shardA].log[0] // the copy stays at the first level
 		s.restart(shardA, copied, func(state *replicated.State, op wire.Op, _ [][]byte) {
 			state.RestoreCopy(op, [][]byte{replicated.Encode(proposal.kind, proposal.body)})
 		})
