@@ -120,6 +120,7 @@ var versionScenarios = []struct {
 	}},
 	{"the first condition that fails is named", "requirement-hides-earlier own-write-keeps-version", requirementsRunInOrder},
 	{"busy callers edit each version once", "requirements-merge", func(v *versioned) {
+		v.write("1", v.a, v.b) // commits are merged only at shards with a session
 		version := v.write("1", v.a)
 		var done atomic.Int32
 		together(v.db, 20, func(i int) { ensure(v.require(fmt.Sprint("{t}", i), 0, fmt.Sprint("{t}", i)) == nil) })
