@@ -87,7 +87,10 @@ func newShape(t reflect.Type, depth int) *shape {
 // special rules for the struct: embedded structs, and tags other than a name for JSON.
 func plainFields(t reflect.Type, depth int) (fields []*shape, plain bool) {
 	for f := range t.Fields() {
-		_, tagged := f.Tag.Lookup("codec")
+		tag, tagged := f.Tag.Lookup("codec")
+		if tag == "-" { // it is not encoded
+			continue
+		}
 		name := f.Tag.Get("json")
 		if f.Anonymous || tagged || name == "-" || strings.Contains(name, ",") || f.Name == "_struct" {
 			return nil, false
