@@ -178,7 +178,7 @@ func TestHollowListsAreRefused(t *testing.T) {
 func TestTaggedAndRecursiveTypesAreLeftToTheLibrary(t *testing.T) {
 	type tagged struct {
 		V uint8 `codec:"-"`
-		W uint8
+		W uint8 `codec:"w"`
 	}
 	type node struct{ Next []node }
 	for _, v := range []any{&tagged{W: 3}, &struct{ inner }{inner{1, 2}}, &node{Next: []node{{}, {}}}} {
