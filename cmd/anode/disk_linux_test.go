@@ -130,6 +130,7 @@ func TestSlowDisksThatTakeNoWrites(t *testing.T) {
 	}
 	p.says(0, 1, "the disk does not store the journal")
 	p.says(0, 1, "file too large")
+	time.Sleep(3 * time.Second) // the nodes report the failure at once, before the loss window ends
 	if _, said, exit := run(t, append([]string{"put", "k", "too late", "--timeout", "1s"}, p.reach()...)...); exit == 0 {
 		t.Errorf("a write is acknowledged that a power cut would lose: %s", said)
 	}
