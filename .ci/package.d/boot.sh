@@ -26,4 +26,7 @@ for target in default sysinit basic shutdown multi-user network-online; do
 done
 mkdir -p /etc/systemd/system/anode.service.d
 printf '[Service]\nStandardOutput=append:/run/anode.log\n' >/etc/systemd/system/anode.service.d/log.conf
+# The test starts a node five times within a minute, which is the unit's limit. And with cgroups of
+# version 1, this nested systemd sometimes fails to spawn a stopped unit, and needs a second attempt.
+printf '[Unit]\nStartLimitIntervalSec=0\n' >/etc/systemd/system/anode.service.d/limit.conf
 exec env -i container=other /lib/systemd/systemd --system --log-target=null --show-status=no

@@ -103,7 +103,8 @@ eventually prints 'n4 +10.0.0.4:7000 +west +[1-9]' on 4 "anode rebalance --shard
 say "commands on the fourth host do not need the first"
 on 1 'systemctl stop anode'
 prints '^hello$' on 4 'anode get greeting'
-on 1 'systemctl start anode'
+on 1 'systemctl start --no-block anode'
+eventually prints '^ActiveState=active' state 1
 
 say "hosts without their volumes found no cluster"
 for host in 1 2 3 4; do
