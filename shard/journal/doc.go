@@ -72,7 +72,7 @@
 // tail, and how it retries a failed write: it begins a new segment at an earlier position. No batch
 // is ever written again in the same segment, because after a failed sync the system may regard data
 // as written that is not. Every process begins a new segment, too. A file grows in steps that
-// double, and not ahead of its records during a start or a stop.
+// double, unless the disk is short of space, and not ahead of its records during a start or a stop.
 //
 // # The node log
 //

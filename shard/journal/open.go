@@ -223,7 +223,7 @@ func (j *Journal) resume(d *disk, r *replay) (err error) {
 	}
 	j.manifest = newManifest(j.cfg.Dir, j.files, extent{Journal: j.id.Journal, Checkpoint: j.covered.Load()})
 	s := newSegments(j.cfg.Dir, j.files, j.cfg.SegmentBytes, j.id, j.manifest)
-	s.position = begin
+	s.position, s.short = begin, j.cfg.ShortOfSpace
 	defer func() {
 		if err != nil {
 			s.close()

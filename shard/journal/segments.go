@@ -46,6 +46,8 @@ type segments struct {
 	// step is the next one. It is 0 during a start and a stop, which so take only the space of
 	// their records.
 	step int64
+	// short is [Config.ShortOfSpace].
+	short func() bool
 	// flags are added to those of the next write.
 	flags flags
 	// buffer and batches are reused for each write.
@@ -256,6 +258,9 @@ func filler(n int64) []byte { return fillerBytes()[maxBatch-n:] }
 
 // ahead takes a step, and returns by how much the file is to be longer than its batches.
 func (s *segments) ahead(most int64) int64 {
+	if s.short != nil && s.short() {
+		most = firstStep
+	}
 	step := min(s.step, most)
 	s.step = max(s.step, min(2*step, most))
 	return step

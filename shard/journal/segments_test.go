@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"unsafe"
+
+	"github.com/anodekv/anode/paxos"
 )
 
 func TestLargeBatchesAreWrittenOnce(t *testing.T) {
@@ -70,6 +72,20 @@ func TestASharedRingBeginsAtAHugePage(t *testing.T) {
 type discardFile struct{ file }
 
 func (discardFile) write(int64, ...[]byte) error { return nil }
+
+func TestASegmentGrowsInSmallStepsOnAShortDisk(t *testing.T) {
+	const entries, size = 30, 100_000
+	h := newHost(t, false, func(c *Config) {
+		c.SegmentBytes, c.ShortOfSpace = defaultSegment, func() bool { return true }
+	})
+	h.enter(0, 0, 0, paxos.Empty)
+	for i := 1; i <= entries; i++ {
+		h.extendSlowly(1, size)
+		if ahead := SegmentBytes(h.cfg.Dir) - int64(i*(size+2*block)); ahead > 2*firstStep {
+			t.Fatalf("after %d entries, the file is %d bytes ahead", i, ahead)
+		}
+	}
+}
 
 func TestAGrowingSegmentLeavesNoGarbage(t *testing.T) {
 	s := &segments{file: discardFile{}, limit: defaultSegment}
