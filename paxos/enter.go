@@ -196,7 +196,7 @@ func (c *Core) rebuild(p *Promise) {
 	p.Bootstrap, p.Formation.Layout = c.bootstrap, cfg.Layout
 	c.reset(cfg, m, p, c.now)
 	c.summary, c.offload.claim, c.level, c.memoryLimit = old.summary, old.offload.claim, old.level, old.memoryLimit
-	c.space.Space = old.space.Space
+	c.space.Space, c.space.data = old.space.Space, old.space.data
 	c.proposals, c.leases, c.reads, c.xfer = old.proposals, old.leases, old.reads, old.xfer
 	c.proposals.reset(0, false)
 	c.xfer.reset()

@@ -40,9 +40,11 @@ const (
 // ownSpace decides what this replica stores.
 type ownSpace struct {
 	Space
+	// data is the size of this replica's data, with its old versions.
+	data int64
 	// spared and shrunk are from the last heartbeat. shrunk is by how much the leader's data is
-	// smaller than this replica's. A member that rests misses deletes, and gains that much room by
-	// catching up.
+	// smaller than this replica's. A member that rests misses deletes and the removal of old
+	// versions, and gains that much room by catching up.
 	spared bool
 	shrunk int64
 	// wanted is the size of the last entry or copy that did not fit. It counts until wantedUntil.
@@ -112,6 +114,10 @@ func (c *Core) Disks() Disks { return Disks{c} }
 
 // SetSpace sets what this replica's disk has left.
 func (c Disks) SetSpace(s Space) { c.space.Space = s }
+
+// SetDataBytes sets the size of this replica's data. Old versions count, because checkpoints have
+// them.
+func (c Disks) SetDataBytes(bytes int64) { c.space.data = bytes }
 
 // WantRoom says that the owner of a leader has a command of so many bytes, for which the room of
 // [Disks.Room] does not suffice. If only this replica lacks it, it transfers the leadership.
@@ -194,7 +200,7 @@ func (c Disks) spared() fitness.Set {
 func (c Disks) tellSpace(hb *Heartbeat) {
 	hb.Findings.Degraded |= c.short()
 	if hb.Spared = c.spared(); hb.Spared != 0 {
-		hb.DataBytes = c.dataBytes()
+		hb.DataBytes = c.space.data
 	}
 	c.lead.resting = hb.Spared & c.short()
 }
@@ -202,15 +208,8 @@ func (c Disks) tellSpace(hb *Heartbeat) {
 // learnSpace takes a heartbeat, also of a view that this replica has not entered because it rests.
 func (c Disks) learnSpace(m *Message, hb *Heartbeat) {
 	if m.View >= c.promised && m.Sender == c.members.leader(m.View) && c.space.limited() {
-		c.space.spared, c.space.shrunk = hb.Spared.Has(c.cfg.Self), c.dataBytes()-hb.DataBytes
+		c.space.spared, c.space.shrunk = hb.Spared.Has(c.cfg.Self), c.space.data-hb.DataBytes
 	}
-}
-
-func (c Disks) dataBytes() int64 {
-	if c.summary == nil {
-		return 0
-	}
-	return c.summary().Bytes
 }
 
 // roomier returns the member to which a leader without room transfers the leadership. There is one

@@ -178,7 +178,7 @@ var spaceStories = map[string]func(*testing.T) string{
 	"deletes-end-no-rest": func(t *testing.T) string {
 		g := spacedGroup(t, plenty, plenty, full)
 		g.mustChoose(t, "a delete")
-		g.hosts[2].core.SetSummary(func() Summary { return Summary{Bytes: 1 << 20} })
+		g.hosts[2].core.Disks().SetDataBytes(1 << 20)
 		g.passAll(300 * wire.Millisecond)
 		return g.holding(1, 1, 1)
 	},

@@ -24,6 +24,7 @@ func (s Space) tell(e *Engine) {
 	own, replicas := s(e.state.SnapshotBytes(), stored.Bytes-stored.Live)
 	disks := e.core.Disks()
 	disks.SetSpace(own)
+	disks.SetDataBytes(stored.Bytes)
 	if !e.core.Role().Leads {
 		return
 	}

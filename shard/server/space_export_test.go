@@ -43,6 +43,12 @@ func init() {
 	}
 }
 
+// Leave lets other programs take all but some bytes of what is free.
+func (d *SmallDisk) Leave(dir string, bytes int64) {
+	_, free, _ := statDisk(dir)
+	d.Taken.Add(free - bytes)
+}
+
 // UseSmallDisk puts a data directory on a disk of some bytes.
 func UseSmallDisk(tb testing.TB, dir string, total int64) *SmallDisk {
 	d := &SmallDisk{total: total}

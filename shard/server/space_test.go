@@ -82,6 +82,30 @@ func TestSlowFullDisksTakeDeletes(t *testing.T) {
 	keptReserve(t, disks)
 }
 
+// A member has applied deletes, and then rests. Only the entries that remove the deleted values can
+// give it room again.
+func TestSlowAMemberWithoutRoomDropsOldVersions(t *testing.T) {
+	t.Parallel()
+	c, disks := startOnSmallDisks(t, 3)
+	db := c.open()
+	for i := range 120 {
+		if err := c.putLarge(db, i); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := db.DeletePrefix(within(t, patience), "key"); err != nil {
+		t.Fatal(err)
+	}
+	c.eventually("n2 has the deletes", func() bool {
+		return c.status("n2", 0).Transactions.Store.Keys+c.status("n2", 1).Transactions.Store.Keys == 0
+	})
+	disks["n2"].Leave(filepath.Join(c.dir, "n2"), 6<<20) // a checkpoint of the old versions does not fit
+	c.eventually("n2 has dropped the old versions", func() bool {
+		return c.status("n2", 0).Transactions.Store.Versions+c.status("n2", 1).Transactions.Store.Versions == 0
+	})
+	c.ready("n2")
+}
+
 func TestSlowOneShortDiskStopsNoWrite(t *testing.T) {
 	t.Parallel()
 	c, disks := startOnSmallDisks(t, 3)
