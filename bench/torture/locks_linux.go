@@ -29,7 +29,7 @@ const (
 // so only the guard stops them.
 type lockTask struct {
 	Cluster history.Cluster `json:"cluster"`
-	// Limit is how long the last term may take, which begins when the faults have ended.
+	// Limit is how long the last term may take, which begins when faults and load have ended.
 	Limit time.Duration `json:"limit"`
 	// Bulk lets the client of the election also make [bulkWrites].
 	Bulk bool `json:"bulk"`
@@ -122,8 +122,9 @@ func (t *term) count(ctx context.Context, db *client.Client, held *lock.Lock) er
 }
 
 // withLocks plays faults while two processes contend for a lock. They are paused in turn, for
-// longer than the lock lasts.
-func (r *run) withLocks(ctx context.Context, faults func() error) (err error) {
+// longer than the lock lasts. Their last terms begin after calm, which ends the other load: nobody
+// can keep a lock for [lockTTL] in a cluster that answers more slowly than that.
+func (r *run) withLocks(ctx context.Context, faults func() error, calm func()) (err error) {
 	// Beside an operator, bulk writes would displace the history of the watch.
 	contend := &lockTask{r.admin, r.Plan.patience(restTime), r.Plan.Ballast > 0 && r.operator == nil}
 	var rivals [2]*process
@@ -144,8 +145,11 @@ func (r *run) withLocks(ctx context.Context, faults func() error) (err error) {
 	})
 	err = faults()
 	end()
-	if pausing.Wait(); err != nil || r.failed() {
+	if pausing.Wait(); err != nil {
 		return err
+	}
+	if calm(); r.failed() {
+		return nil
 	}
 	for _, p := range rivals {
 		var terms []term

@@ -281,21 +281,28 @@ func (r *run) round(ctx context.Context, round Round) error {
 	if r.Plan.Lasting {
 		faults = func() error { return r.limp(ctx, round.Faults[0]) }
 	}
-	if err := r.withLocks(ctx, func() error { return r.disturb(ctx, faults) }); err != nil {
+	var lasted time.Duration
+	calm := func() { lasted = r.endLoad(ctx, c, round.Number) }
+	if err := r.withLocks(ctx, func() error { return r.disturb(ctx, faults) }, calm); err != nil {
 		return err
 	}
+	r.fail(r.nemesis.failures()...)
+	if ctx.Err() != nil || r.failed() {
+		return ctx.Err()
+	}
+	return r.settle(ctx, round, lasted)
+}
+
+// endLoad stops the clients of a round, and returns how long they have run.
+func (r *run) endLoad(ctx context.Context, c *clients, round int) time.Duration {
 	wait.Sleep(ctx, time.Second) // let the repaired cluster serve for a while
 	tally, lasted, err := c.stop()
 	r.failOn(err)
 	r.report.Tally.Add(tally)
 	r.report.Rounds++
 	r.report.ClientsKilled += c.killed
-	r.say("round %d: %d committed, %d aborted, %d unknown", round.Number, tally.Committed, tally.Aborted, tally.Unknown)
-	r.fail(r.nemesis.failures()...)
-	if ctx.Err() != nil || r.failed() {
-		return ctx.Err()
-	}
-	return r.settle(ctx, round, lasted)
+	r.say("round %d: %d committed, %d aborted, %d unknown", round, tally.Committed, tally.Aborted, tally.Unknown)
+	return lasted
 }
 
 func (r *run) roundDir(number int) string {
