@@ -38,15 +38,16 @@ func TestTPCC(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := diskLab(t, "c", cfg)
-	bench := func(more ...string) string {
+	// The command also fails if no transaction of some kind has succeeded. An outage can cause that.
+	bench := func(struck bool, more ...string) string {
 		args := append(strings.Fields("bench --workload tpcc --clients 16 --connections 4 --warmup 0s "+*tpccFlags), more...)
 		out, err := l.Command(t.Context(), l.Program(), args...).CombinedOutput()
-		if err != nil || !strings.Contains(string(out), "the books are right") {
+		if err != nil && !struck || !strings.Contains(string(out), "the books are right") {
 			t.Errorf("%v: %v\n%s", args, err, out)
 		}
 		return string(out)
 	}
-	if bench("--for", "1s", "--timeout", "1m"); t.Failed() { // loads
+	if bench(false, "--for", "1s", "--timeout", "1m"); t.Failed() { // loads
 		return
 	}
 	args := []string{"--no-load", "--stock-reader", "--for", tpccFor.String()}
@@ -55,7 +56,7 @@ func TestTPCC(t *testing.T) {
 		args = append(args, "--timeout", "1m") // the check of the books may have to wait for a restart
 		faults.Go(func() error { return strikeUntil(t, l, time.Now().Add(*tpccFor*4/5)) })
 	}
-	out := bench(args...)
+	out := bench(*tpccFaults, args...)
 	t.Log("\n" + out)
 	if err := errors.Join(faults.Wait(), rest(t.Context(), l, restTime)); err != nil {
 		t.Fatal(err)
@@ -69,6 +70,7 @@ func TestTPCC(t *testing.T) {
 	}
 	offloaded, entries := entriesOf(all)
 	t.Logf("cold starts by shard: %v; kernels have stored %d of %d entries", generations(all), offloaded, entries)
+	bench(false, "--no-load", "--stock-reader", "--for", "1s", "--timeout", "1m")
 }
 
 // strikeUntil cuts the power of some nodes and kills some, in turn. The first cut hits all.
