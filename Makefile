@@ -1,4 +1,4 @@
-# `make` lists the targets. Only ci, race, commands, compat, bpf-test, bpf-fuzz, kernels and torture need root.
+# `make` lists the targets. Only ci, race, commands, compat, bpf-test, bpf-fuzz, figures, kernels and torture need root.
 # Only `make kernels`, `make redis-suite` and `make redis-clients` download more than Go modules.
 
 GO       ?= go
@@ -56,6 +56,8 @@ NODES := shard/server redis bench/history internal/opendir
 COMMANDS := cmd/anode redis/internal/command shard/journal bench/upgrade/stored internal/fsync
 # `make bpf-test` runs those of bpf, and all tests of these packages. `make slow` runs the others.
 LABORATORY := bench/offloadtest bench/netns bench/torture cmd/anode-lab
+# But `make figures` runs these tests of the commands of anode-lab that only measure.
+FIGURES := '^Test(Paper|OffloadWritesItsFigures|FiguresOfCrashes|SlowScale|SlowSizing)$$'
 # These need root for nearly everything.
 ROOT_PACKAGES := bench/offloadtest|bench/netns
 
@@ -112,6 +114,9 @@ SEQUENTIAL := paxos|paxos/.*|txn|txn/.*|shard/(engine|gossip|status)|bpf/model|b
 SEQUENTIAL := $(SEQUENTIAL)|internal/(rtt|transport/pathmtu|auth/perm|testutil/rules)
 # The same holds for most tests of these, which take minutes. Servers and benchmarks run their code.
 SEQUENTIAL := $(SEQUENTIAL)|redis/internal/(command|script)|bench/workload
+# The detector sees the code of these packages in other tests: that of bpf in bench/offloadtest, which
+# `make bpf-test` runs with it, and the start from stored data in shard/server.
+SEEN_ELSEWHERE := bpf bench/offloadtest bench/upgrade/stored
 # These tests of client only count round trips in virtual time, which takes minutes with the detector.
 COUNTING   := '^Test(RoundTrips.+|CallsTakeTheBetterWay|NoWaiterDependsOnATimeout)'
 # Without huge pages, the detector spends half of a test with large values on page faults.
@@ -120,7 +125,7 @@ RACE        = CGO_ENABLED=1 GORACE="no_huge_pages_for_shadow=0 $(GORACE)" $(GO) 
 .PHONY: race
 race: ## test the packages with goroutines under the race detector, and the slow tests of nodes; needs root and a C compiler
 	ANODE_BPF_REQUIRED=1 $(RACE) $(addprefix ./,$(NODES))
-	$(RACE) -skip $(SLOW)'|'$(COUNTING) $$($(GO) list ./... | grep -vE '/anode/($(subst $() ,|,$(SEQUENTIAL) $(NODES) cmd/anode bench/offloadtest))$$')
+	$(RACE) -skip $(SLOW)'|'$(COUNTING) $$($(GO) list ./... | grep -vE '/anode/($(subst $() ,|,$(SEQUENTIAL) $(NODES) $(SEEN_ELSEWHERE) cmd/anode))$$')
 
 .PHONY: mutants
 mutants: ## put known bugs back, one at a time, and check that a test catches each; those in C need root
@@ -136,7 +141,11 @@ bpf-test: ## test what needs root: kernel programs, offloads, the systemd unit, 
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -run "TestServiceOfTheShippedUnit|TestRootIsGivenUp|TestADemoTakesNoCommandsOfAHost" ./cmd/anode
 	ANODE_BPF_REQUIRED=1 $(RACE) -skip $(SLOW) ./bench/offloadtest
 	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -run $(SLOW) ./bench/offloadtest
-	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -p 1 $(addprefix ./,$(filter-out %/offloadtest,$(LABORATORY)))
+	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -p 1 -skip $(FIGURES) $(addprefix ./,$(filter-out %/offloadtest,$(LABORATORY)))
+
+.PHONY: figures
+figures: ## test the commands of anode-lab that measure and draw; needs root and redis-server
+	ANODE_BPF_REQUIRED=1 $(GO) test -count=1 -vet=off -timeout 20m -run $(FIGURES) ./cmd/anode-lab
 
 .PHONY: bpf-fuzz
 bpf-fuzz: ## fuzz the kernel programs against their model for FUZZTIME; needs root

@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        group: [protocol, kernel, ecosystem]
+        group: [protocol, kernel, ecosystem, lab]
     # A disposable machine with Debian 12, Go and micromamba, whose runner is root.
     runs-on: [self-hosted, linux, x64]
     steps:

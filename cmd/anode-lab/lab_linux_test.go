@@ -50,7 +50,7 @@ var build = sync.OnceValues(func() (program string, err error) {
 func program(t *testing.T) string {
 	t.Helper()
 	if os.Getenv("ANODE_BPF_REQUIRED") != "1" {
-		t.Skip("make bpf-test does it")
+		t.Skip("make bpf-test figures does it")
 	}
 	if err := bpf.Probe(); err != nil || os.Getuid() != 0 {
 		t.Fatalf("as root: %v", err)
