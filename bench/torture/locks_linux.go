@@ -148,7 +148,8 @@ func (r *run) withLocks(ctx context.Context, faults func() error, calm func()) (
 	if pausing.Wait(); err != nil {
 		return err
 	}
-	if calm(); r.failed() {
+	calm()
+	if r.failed() {
 		return nil
 	}
 	for _, p := range rivals {

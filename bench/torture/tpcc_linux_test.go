@@ -38,7 +38,7 @@ func TestTPCC(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := diskLab(t, "c", cfg)
-	// The command also fails if no transaction of some kind has succeeded. An outage can cause that.
+	// The command also fails if all transactions of a kind have failed. An outage can cause that.
 	bench := func(struck bool, more ...string) string {
 		args := append(strings.Fields("bench --workload tpcc --clients 16 --connections 4 --warmup 0s "+*tpccFlags), more...)
 		out, err := l.Command(t.Context(), l.Program(), args...).CombinedOutput()
