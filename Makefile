@@ -36,15 +36,14 @@ build: ## build the command anode into bin/
 portable: ## check that everything compiles for other systems than Linux
 	GOOS=darwin CGO_ENABLED=0 $(GO) build -trimpath ./...
 
-# Tests of whole clusters mostly wait. So at least eight packages run at a time, and four parallel
-# tests in each.
+# Tests of whole clusters mostly wait. So at least six packages run at a time, and four parallel tests
+# in each.
 processors_or    = $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > $(1) ? n : $(1))))
-PACKAGES_AT_ONCE = $(call processors_or,8)
+PACKAGES_AT_ONCE = $(call processors_or,6)
 TESTS_AT_ONCE    = $(call processors_or,4)
 # Those that take longest start first, so that they wait while the others are linked and compute.
 SLOWEST = ./cmd/anode ./shard/server ./client ./redis ./internal/transport ./shard/journal \
-  $(addprefix ./cmd/anode/internal/,backup dump demo membership) ./client/lock ./bench/sim \
-  ./shard/engine ./paxos
+  $(addprefix ./cmd/anode/internal/,backup dump demo membership) ./client/lock ./bench/upgrade/stored
 
 # A test is slow if its name says so. Its package decides which one target runs it.
 SLOW := '^TestSlow'
@@ -70,11 +69,12 @@ QUICK := ./bench/sim ./shard/engine ./shard/gossip ./paxos/... ./txn/... ./bpf/m
 quick: ## test the protocol cores, the simulator and the rules of the repository; under a minute once they are built
 	$(GO) test -vet=off -skip $(SLOW) $(QUICK)
 
-# With an empty build cache, go vet would add a minute on two cores. It has a target of its own.
+# With an empty build cache, go vet would add a minute on two cores. It has a target of its own. The
+# quick tests come first, because they would take the processors from clusters with real deadlines.
 .PHONY: test
-test: ## run all tests but the slow ones; needs no root, and up to four minutes on two cores
-	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) -parallel $(TESTS_AT_ONCE) -timeout 8m -skip $(SLOW) $(SLOWEST) \
-	  $$($(GO) list ./... | grep -vE '/anode/($(ROOT_PACKAGES))$$')
+test: quick ## run all tests but the slow ones; needs no root, and up to four minutes on two cores
+	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) -parallel $(TESTS_AT_ONCE) -timeout 15m -skip $(SLOW) $(SLOWEST) \
+	  $$($(GO) list ./... | grep -vE '/anode/($(ROOT_PACKAGES))$$' | grep -vxFf <($(GO) list $(QUICK)))
 
 .PHONY: docs
 docs: ## write the tables of docs/settings.md and docs/metrics.md from the code

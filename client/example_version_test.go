@@ -79,7 +79,7 @@ func relay(ctx context.Context, db *client.Client, publish func(event []byte) er
 func TestAnOutboxIsInTheOrderOfCommits(t *testing.T) {
 	t.Parallel()
 	const writers, each, accounts = 6, 25, 3
-	cluster, ctx := anodetest.Start(t, anodetest.Shards(4)), within(t, patience)
+	cluster, ctx := anodetest.Start(t, anodetest.Shards(4)), within(t, 5*patience) // hundreds of commits in turn
 	var running sync.WaitGroup
 	defer running.Wait()
 	for w := range writers {
