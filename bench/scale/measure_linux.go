@@ -14,25 +14,24 @@ import (
 
 	"github.com/anodekv/anode/bench/netns"
 	"github.com/anodekv/anode/bench/runner/rounds"
-	"github.com/anodekv/anode/internal/opendir"
 	"github.com/anodekv/anode/internal/wait"
-	"github.com/anodekv/anode/shard/journal"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/server"
 )
 
 const (
 	replicas = 3
-	// restTime lets followers take over the entries that their kernels have acknowledged.
+	// restTime lets followers get the last entries.
 	restTime = 250 * time.Millisecond
 	idleTime = time.Second
+	// maxWarmUps bounds the wait for leaders that never stay. The row then has a warning.
+	maxWarmUps = 10
 )
 
 // slowTimers are the settings of nodes with a quota. Such a node stands for a machine that is ten
-// to twenty times slower. With the default timers it would spend half of its share on heartbeats
-// and syncs, and others would take its pauses for a crash.
-var slowTimers = map[string]string{"heartbeat": "150ms", "election-timeout": "3s",
-	"transaction-timeout": "5s", "loss-window": "1s"}
+// to twenty times slower. With the default timers it would spend half of its share on heartbeats,
+// and others would take its pauses for a crash.
+var slowTimers = map[string]string{"heartbeat": "150ms", "election-timeout": "3s", "transaction-timeout": "5s"}
 
 // Plan says what to measure.
 type Plan struct {
@@ -77,16 +76,16 @@ func Measure(ctx context.Context, p Plan, log io.Writer) (rows []Row, err error)
 	return rows, err
 }
 
-// cluster makes a cluster, runs each workload once, and removes the cluster.
+// cluster makes a cluster, measures each workload once, and removes the cluster.
 func (p *Plan) cluster(ctx context.Context, nodes int, log io.Writer) (rows []Row, err error) {
 	// The journals are in memory, because one disk for all nodes would be the limit.
 	dir, err := os.MkdirTemp(server.RingDir, "anode-lab-"+filepath.Base(p.Lab)+"-")
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, removeData(dir)) }()
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	cfg := netns.Config{Name: p.Lab, Program: p.Program, Owned: true, Nodes: nodes, Replicas: replicas,
-		Shards: cmp.Or(p.Shards, nodes), Offload: offload.On, Durability: server.Async, DataDir: dir}
+		Shards: cmp.Or(p.Shards, nodes), Offload: offload.On, Durability: server.Sync, DataDir: dir}
 	if p.Share > 0 {
 		cfg.Settings, cfg.Env = slowTimers, []string{"GOMAXPROCS=1"}
 	}
@@ -100,9 +99,13 @@ func (p *Plan) cluster(ctx context.Context, nodes int, log io.Writer) (rows []Ro
 		return nil, err
 	}
 	for _, name := range p.Workloads {
-		row := first
-		row.Workload = name
-		if err := p.run(ctx, l, &row); err != nil {
+		first.Workload = name
+		row, err := afterWarmUp(func() (Row, error) {
+			row := first
+			err := p.run(ctx, l, &row)
+			return row, err
+		})
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		fmt.Fprintf(log, "%d nodes, %s: %.0f op/s, busiest node %.1f us/op and %.1f %% of a core, machine %.0f %% busy\n",
@@ -110,6 +113,21 @@ func (p *Plan) cluster(ctx context.Context, nodes int, log io.Writer) (rows []Ro
 		rows = append(rows, row)
 	}
 	return rows, nil
+}
+
+// afterWarmUp returns the run that follows the first one without a leader change. A load may move
+// leadership, and the figures are those of the leaders that stay.
+func afterWarmUp(run func() (Row, error)) (Row, error) {
+	for range maxWarmUps {
+		row, err := run()
+		if err != nil {
+			return row, err
+		}
+		if row.Elections == 0 {
+			break
+		}
+	}
+	return run()
 }
 
 // prepare inserts the keys at full speed, and then sets the quotas. It returns what all rows of the
@@ -136,8 +154,8 @@ func (p *Plan) prepare(ctx context.Context, l *netns.Lab) (Row, error) {
 	return row, err
 }
 
-// run runs the row's workload in all client processes at once. They have no warm-up, so that they
-// count every operation that the nodes count.
+// run runs the row's workload in all client processes at once. They have no warm-up of their own, so
+// that they count every operation that the nodes count.
 func (p *Plan) run(ctx context.Context, l *netns.Lab, row *Row) error {
 	before, err := takeSample(ctx, l)
 	if err != nil {
@@ -185,12 +203,4 @@ func (p *Plan) remove(ctx context.Context, l *netns.Lab) (err error) {
 		err = errors.Join(err, l.Unthrottle(i))
 	}
 	return errors.Join(err, netns.Down(ctx, p.Lab))
-}
-
-// removeData removes the nodes' directories, and the rings of nodes that had to be killed.
-func removeData(dir string) (err error) {
-	for _, j := range opendir.Glob(dir, "*/journal-*") {
-		err = errors.Join(err, journal.Remove(j))
-	}
-	return errors.Join(err, os.RemoveAll(dir))
 }

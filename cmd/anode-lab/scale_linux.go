@@ -39,7 +39,9 @@ func scaleCommand() *cobra.Command {
 		Short: "Measure and draw how throughput grows with the number of nodes",
 		Long: `Measure scale-out on one machine. A cgroup limits each node to the same small share of a
 core, so that it stands for a slow machine of its own. Each shard has three replicas, with offloads
-and "durability: async". Callers and keys grow with the nodes.
+and "durability: sync". The data is in memory, because all nodes would share one disk. Callers and
+keys grow with the nodes. Each load runs until the leaders have stayed for a whole run, and is then
+measured.
 
 Figures are medians of the rounds, and ratios compare with the first cluster. "busiest us" is the
 CPU time per operation of the busiest node, and "implied op/s" the throughput at which it would use
@@ -50,7 +52,7 @@ and CSV have more figures. Warnings say what has distorted a result.
 The command creates DIR (the default is "scale") with scale.json, and an SVG and a PNG of each
 figure. If it is interrupted, it reports the complete rounds.
 
-By default it takes about ten minutes. Run it on an idle machine. The command needs root, ip, the
+By default it takes about twenty minutes. Run it on an idle machine. The command needs root, ip, the
 cpu controller of cgroups, Go and the source tree.`,
 		Example: "  anode-lab scale\n" +
 			"  anode-lab scale --nodes 3 --shards 4 --share 0 --processes 1 --callers 64 --draw=false -o csv",
