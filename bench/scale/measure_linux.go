@@ -154,8 +154,8 @@ func (p *Plan) prepare(ctx context.Context, l *netns.Lab) (Row, error) {
 	return row, err
 }
 
-// run runs the row's workload in all client processes at once. They have no warm-up of their own, so
-// that they count every operation that the nodes count.
+// run runs the row's workload in all client processes at once. They have no warm-up of their own,
+// so that they count every operation that the nodes count.
 func (p *Plan) run(ctx context.Context, l *netns.Lab, row *Row) error {
 	before, err := takeSample(ctx, l)
 	if err != nil {
