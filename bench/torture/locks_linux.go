@@ -145,7 +145,8 @@ func (r *run) withLocks(ctx context.Context, faults func() error, calm func()) (
 	})
 	err = faults()
 	end()
-	if pausing.Wait(); err != nil {
+	pausing.Wait()
+	if err != nil {
 		return err
 	}
 	calm()
