@@ -62,11 +62,14 @@ const (
 	// Gate lets a restore close a shard to other clients. Followers note when they record a
 	// proposal, and a new leader merges it with that time. A transaction can require a version.
 	Gate wire.Level = 18
+	// Shared lets the frames of several shards share a datagram, and so lets leaders gather. It
+	// changes no entry.
+	Shared wire.Level = 19
 
 	// Oldest is the oldest level at which a shard serves. Its leader raises a lower one first.
 	Oldest = Gate
 	// Newest is the newest level that this version of the program knows.
-	Newest = Gate
+	Newest = Shared
 	// LastRelease is the newest level of the last release.
 	LastRelease = Gate
 )

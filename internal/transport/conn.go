@@ -35,9 +35,11 @@ var (
 // another Conn must pass on a copy of the whole Datagram, and not build one from Addr and Data.
 // Otherwise a user who lacks the client key cannot open streams.
 type Datagram struct {
-	Addr  wire.Addr
-	Data  []byte
-	login *seal.Keys // of the client that sends it to a replica, for the handshakes of streams
+	Addr wire.Addr
+	Data []byte
+	// Detour is the port at which the frames have arrived, less that of their shard. See [Sort].
+	Detour int
+	login  *seal.Keys // of the client that sends it to a replica, for the handshakes of streams
 	// segment, if not 0, makes Data a GSO batch: the system cuts it into packets of this size.
 	segment int
 }
@@ -47,8 +49,8 @@ type Sender interface {
 	Send(batch []Datagram) error
 }
 
-// Conn sends and receives datagrams. One goroutine may call Recv, and one at a time Send. All
-// goroutines may call the other methods.
+// Conn sends and receives datagrams. One goroutine at a time may call Recv, and one at a time Send.
+// All goroutines may call the other methods, and also Send of a Conn from [Listen].
 type Conn interface {
 	// Recv fills into with the datagrams that have arrived and returns their number. If there are
 	// none, it waits for the first one. It returns 0 after the given time, or after Wake. The data

@@ -36,4 +36,8 @@
 //
 // An [Outbox] packs the frames for one destination into few datagrams. It never holds a frame back
 // to wait for others: frames share a datagram because they were ready in the same iteration.
+//
+// Frames of several shards of a node share a datagram, too. The sender finds its port with
+// [Carriers], and the node takes it apart with [Sort]. A [Poller] lets one goroutine own several
+// Conns.
 package transport

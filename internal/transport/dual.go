@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -97,6 +98,7 @@ type dualConn struct {
 	*sizedConn
 	limit   int // larger datagrams use a stream
 	streams *streams
+	sending sync.Mutex // held during Send
 	large   []Datagram // in use during one Send
 }
 
@@ -122,6 +124,8 @@ func (c *dualConn) Recv(into []Datagram, wait time.Duration) (int, error) {
 }
 
 func (c *dualConn) Send(batch []Datagram) (first error) {
+	c.sending.Lock()
+	defer c.sending.Unlock()
 	begin := 0
 	for i := range batch {
 		c.streams.learnLogin(&batch[i])

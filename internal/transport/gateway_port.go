@@ -2,6 +2,7 @@ package transport
 
 import (
 	"cmp"
+	"sync"
 	"time"
 
 	"github.com/anodekv/anode/internal/wire"
@@ -30,6 +31,7 @@ type gatewayPort struct {
 	gateway  *Gateway
 	offset   uint16
 	arrivals arrivals
+	sending  sync.Mutex // held during Send
 	direct   []Datagram // in use during one Send
 }
 
@@ -50,6 +52,8 @@ func (p *gatewayPort) Recv(into []Datagram, wait time.Duration) (int, error) {
 }
 
 func (p *gatewayPort) Send(batch []Datagram) (err error) {
+	p.sending.Lock()
+	defer p.sending.Unlock()
 	p.direct = p.direct[:0]
 	for i := range batch {
 		switch d := &batch[i]; {

@@ -64,7 +64,7 @@ func (s *separating) control(d *Datagram, v6 bool, m *sendControl) []byte {
 // forPrograms reports whether the kernel programs of a follower answer such a datagram.
 func forPrograms(d Datagram) bool {
 	kind := wire.KindOf(d.Data)
-	return forKernel(kind) || kind == wire.KindReadIndexProbe
+	return ForKernel(kind) || kind == wire.KindReadIndexProbe
 }
 
 func (c *udpConn) sendGSOBatch(to wire.Addr, gsoBatch []byte, each int) (sent bool) {

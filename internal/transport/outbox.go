@@ -13,6 +13,8 @@ const (
 	// LimitBytes is the default size up to which an Outbox packs frames into one datagram: an
 	// Ethernet frame of 1,500 bytes, less the headers of IPv6 and UDP, less 52 bytes for a tunnel.
 	LimitBytes = 1400
+	// MaxPackedFrame is the size of the largest frame that fits a GSO batch when it is encrypted.
+	MaxPackedFrame = pathmtu.MaxGSOBatch - wire.MaxEncryptionBytes
 	// maxOutboxBytes bounds the data that waits for one Flush: two of the largest frames. No socket
 	// buffer would take a larger burst.
 	maxOutboxBytes = 2 * MaxStreamed
@@ -27,7 +29,7 @@ var ErrFull = errors.New("transport: outbox full, flush first")
 //
 // An Accept or a proposal is alone in its datagram, because the kernel programs handle only
 // datagrams with exactly one frame. So is a frame above the limit, and an Unreadable, which would
-// make [Each] reject the frames after it.
+// make [Each] reject the frames after it. [Outbox.Pack] is for frames that no kernel handles.
 //
 // A datagram grows beyond the limit, to 16 KiB, if the last Flush was to a [GSOBatchFinder] whose
 // GSO batches reach the destination. A limit below 1,200 always holds.
@@ -103,6 +105,7 @@ type outgoing struct {
 	*wire.Frame
 	sender *seal.Sender // nil for a frame in plaintext
 	size   int          // of its encoding
+	packs  bool         // see [Outbox.Pack]
 	alone  bool         // it must be the only frame in its datagram
 }
 
@@ -110,7 +113,16 @@ type outgoing struct {
 // [wire.ErrTooLarge], [ErrAddress] or [ErrFull], or if it has no key for the frame's ticket; the
 // frame is then not queued.
 func (o *Outbox) Put(to wire.Addr, f *wire.Frame, key wire.Key) error {
-	out := outgoing{Frame: f}
+	return o.put(to, outgoing{Frame: f}, key)
+}
+
+// Pack is like Put, but the frame joins other frames whatever its kind. One above the limit joins
+// them in a GSO batch.
+func (o *Outbox) Pack(to wire.Addr, f *wire.Frame, key wire.Key) error {
+	return o.put(to, outgoing{Frame: f, packs: true}, key)
+}
+
+func (o *Outbox) put(to wire.Addr, out outgoing, key wire.Key) error {
 	if err := o.admit(&out, to); err != nil {
 		return err
 	}
@@ -123,7 +135,15 @@ func (o *Outbox) Put(to wire.Addr, f *wire.Frame, key wire.Key) error {
 // PutAll queues f for several destinations. It encodes and authenticates it once. It fails like
 // Put; the frame is then queued for no destination.
 func (o *Outbox) PutAll(tos []wire.Addr, f *wire.Frame, key wire.Key) error {
-	out := outgoing{Frame: f}
+	return o.putAll(tos, outgoing{Frame: f}, key)
+}
+
+// PackAll is like PutAll, and packs the frame like [Outbox.Pack].
+func (o *Outbox) PackAll(tos []wire.Addr, f *wire.Frame, key wire.Key) error {
+	return o.putAll(tos, outgoing{Frame: f, packs: true}, key)
+}
+
+func (o *Outbox) putAll(tos []wire.Addr, out outgoing, key wire.Key) error {
 	if err := o.admit(&out, tos...); err != nil {
 		return err
 	}
@@ -163,7 +183,11 @@ func (o *Outbox) admit(f *outgoing, tos ...wire.Addr) (err error) {
 		return err
 	}
 	f.size = f.sender.Size(f.Frame)
-	f.alone = forKernel(f.Kind) || f.Kind == wire.KindUnreadable || f.size > o.limit
+	if f.packs {
+		f.alone = f.size > max(o.limit, pathmtu.MaxGSOBatch) || f.size > o.limit && !o.sendsGSOBatches(tos...)
+	} else {
+		f.alone = ForKernel(f.Kind) || f.Kind == wire.KindUnreadable || f.size > o.limit
+	}
 	if o.bytes+f.cost(len(tos)) > maxOutboxBytes {
 		return fmt.Errorf("%w: %d bytes wait, limit %d", ErrFull, o.bytes, maxOutboxBytes)
 	}
@@ -175,8 +199,8 @@ func (o *Outbox) admit(f *outgoing, tos ...wire.Addr) (err error) {
 	return nil
 }
 
-// forKernel reports whether the kernel programs may handle a frame of the protocol.
-func forKernel(kind wire.Kind) bool {
+// ForKernel reports whether the kernel programs may handle a frame of the protocol.
+func ForKernel(kind wire.Kind) bool {
 	return kind == wire.KindAccept || kind == wire.KindPropose || kind == wire.KindConfirm || kind == wire.KindCachedRead
 }
 
@@ -201,7 +225,11 @@ func (o *Outbox) place(to wire.Addr, f *outgoing) int {
 	case ok && len(o.queue[i].Data)+f.size <= pathmtu.MaxGSOBatch && o.makeGSOBatch(&o.queue[i]):
 		return i
 	}
-	i = o.add(to, o.limit)
+	if f.size > o.limit {
+		i = o.add(to, pathmtu.MaxGSOBatch)
+	} else {
+		i = o.add(to, o.limit)
+	}
 	o.growing[to] = i
 	return i
 }
@@ -212,10 +240,23 @@ func (o *Outbox) makeGSOBatch(d *Datagram) bool {
 	if len(d.Data) > o.limit {
 		return true // it is one already
 	}
-	if o.gsoBatches == nil || o.limit < pathmtu.Safe || !o.gsoBatches.GSOBatches(d.Addr) {
+	if !o.sendsGSOBatches(d.Addr) {
 		return false
 	}
 	d.Data = append(o.buffer(pathmtu.MaxGSOBatch), d.Data...)
+	return true
+}
+
+// sendsGSOBatches reports whether all of the destinations get GSO batches.
+func (o *Outbox) sendsGSOBatches(tos ...wire.Addr) bool {
+	if o.gsoBatches == nil || o.limit < pathmtu.Safe {
+		return false
+	}
+	for _, to := range tos {
+		if !o.gsoBatches.GSOBatches(to) {
+			return false
+		}
+	}
 	return true
 }
 

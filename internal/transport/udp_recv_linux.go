@@ -49,8 +49,6 @@ type receiveState struct {
 	into    []Datagram
 	n       int
 	err     error
-	// armed is the last read deadline set by Recv.
-	armed time.Time
 	// attempts counts the calls of attempt in one wait.
 	attempts int
 	yielder  yielder
@@ -116,21 +114,11 @@ func (c *udpConn) sleep(into []Datagram, wait time.Duration) (int, error) {
 		if n > 0 || err != nil || !passed || c.woken.Load() || c.closed.Load() {
 			return n, err
 		}
-		c.recv.armed = time.Time{}
+		c.armed = time.Time{}
 		if now = c.clock.now(); !now.Before(until) {
 			return 0, nil
 		}
 	}
-}
-
-// arm ensures that the wait ends at a time. A deadline that expires in the second half of the wait
-// stays, because setting one costs a tenth of a single request.
-func (c *udpConn) arm(now, until time.Time) error {
-	if r := &c.recv; r.armed.After(until) || r.armed.Before(now.Add(until.Sub(now)/2)) {
-		r.armed = until
-		return c.file.SetReadDeadline(until)
-	}
-	return nil
 }
 
 // await waits in the poller until a datagram arrives or the deadline expires.

@@ -120,7 +120,7 @@ func TestBusyWaitsKeepTheirDeadline(t *testing.T) {
 		if n, err := c.Recv(into, time.Hour); n != 1 || err != nil {
 			t.Fatal(n, err)
 		}
-		if now := c.(*udpConn).recv.armed; i > 0 && now != armed {
+		if now := c.(*udpConn).armed; i > 0 && now != armed {
 			t.Fatal("the deadline was set anew")
 		} else {
 			armed = now

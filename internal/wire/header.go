@@ -84,13 +84,18 @@ const FlagSilent Flags = 1 << 2
 // keys it is authenticated. Package transport sets the flag, and clears it when it has decrypted.
 const FlagEncrypted Flags = 1 << 3
 
+// AsksToShare is Header.Op of a request whose client has requests for several shards of the node.
+// The replica answers with [KindSharing], too.
+const AsksToShare Op = 1
+
 // Header is the fixed part of a frame. Fields that a kind does not use are zero.
 //
 // Between the replicas of a shard, Op is the number of a log entry, and Chosen is the last chosen
 // op. Requests and replies of clients concern no single log entry, and use the two fields for
 // something else:
 //
-//   - In a request, Op is 0, and Chosen is a proof of the client's address, see [AddressProofs].
+//   - In a request, Op is 0 or [AsksToShare], and Chosen is a proof of the client's address, see
+//     [AddressProofs].
 //   - In a reply, Op is the time by the wall clocks of the shard in nanoseconds, or 0 if the
 //     replica does not lead, and Chosen is a new proof.
 //
@@ -224,6 +229,20 @@ func KindOf(datagram []byte) Kind {
 		return 0
 	}
 	return Kind(datagram[offKind])
+}
+
+// Peek returns the kind, the shard and the size of the first frame of a datagram, and checks
+// nothing else. The size is 0 if the datagram does not begin with a whole frame.
+func Peek(datagram []byte) (kind Kind, shard ShardID, size int) {
+	le := binary.LittleEndian
+	if len(datagram) < HeaderSize || le.Uint32(datagram[offMagic:]) != Magic || datagram[offVersion] != Version {
+		return 0, 0, 0
+	}
+	length := le.Uint32(datagram[offLength:])
+	if uint64(length) > uint64(len(datagram)-HeaderSize) {
+		return 0, 0, 0
+	}
+	return Kind(datagram[offKind]), ShardID(le.Uint32(datagram[offShard:])), HeaderSize + int(length)
 }
 
 // SameContent reports whether two encoded frames have the same content. Header.Chosen and the MAC

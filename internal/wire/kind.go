@@ -173,6 +173,9 @@ const (
 	// KindCachedReply is the kernel's answer to a KindCachedRead.
 	KindCachedReply Kind = 113
 	KindGateReply   Kind = 114
+	// KindSharing answers a request with [AsksToShare]. It has no body, and says that its port
+	// takes the requests for all shards of its node.
+	KindSharing Kind = 115
 )
 
 // Messages that package transport handles itself. Their numbers are the last eight of each 32, see
@@ -226,7 +229,7 @@ var kindNames = [256]string{
 	KindStatus: "Status", KindStatusReply: "StatusReply", KindWatch: "Watch", KindWatchReply: "WatchReply",
 	KindLogin: "Login", KindLoginReply: "LoginReply", KindUnreadable: "Unreadable",
 	KindSetUser: "SetUser", KindUsers: "Users", KindUsersReply: "UsersReply",
-	KindSetGate: "SetGate", KindGateReply: "GateReply",
+	KindSetGate: "SetGate", KindGateReply: "GateReply", KindSharing: "Sharing",
 	KindFragment: "Fragment", KindFragmentAck: "FragmentAck", KindHello: "Hello", KindWelcome: "Welcome",
 	KindPiece: "Piece", KindPathProbe: "PathProbe", KindPathReply: "PathReply",
 	KindConnect: "Connect", KindInvitation: "Invitation", KindClientHello: "ClientHello", KindClientWelcome: "ClientWelcome",
