@@ -116,7 +116,8 @@ func (d *distant) start(addrs [][]wire.Addr, g wire.ShardID, self wire.ReplicaID
 		return engine.Config{
 			Paxos: paxos.Config{
 				Timing: paxos.DefaultTiming(), Limits: paxos.DefaultLimits(),
-				Levels: paxos.Levels{Known: feature.Newest, Allowed: feature.Newest}, Rand: rand.New(rand.NewSource(int64(self))),
+				// Each replica has a clock and loops of its own, so no port can be a carrier.
+				Levels: paxos.Levels{Known: feature.Newest, Allowed: feature.Shared - 1}, Rand: rand.New(rand.NewSource(int64(self))),
 			},
 			Shard:  participant.Config{Shard: g, Map: d.topology.Map},
 			Leader: leader.Config{Replicas: func(wire.ShardID) int { return n }, Early: func() bool { return true }, RecoverAfter: wire.Duration(d.transactionTimeout)},
@@ -124,7 +125,7 @@ func (d *distant) start(addrs [][]wire.Addr, g wire.ShardID, self wire.ReplicaID
 		}
 	}})
 	d.must(err)
-	loop := replica.NewLoop(r, conn, virtualClock{d.ahead[g]})
+	loop := replica.NewLoops(replica.LoopsConfig{Clock: virtualClock{d.ahead[g]}}).NewTask(r, conn)
 	ctx, stop := context.WithCancel(context.Background())
 	d.t.Cleanup(stop)
 	d.wg.Go(func() {

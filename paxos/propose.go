@@ -95,12 +95,12 @@ func (c *Core) proposeQueued() {
 // cut returns how many of the commands fill the next batch, and an upper bound of its size in
 // bytes. A batch that begins with a command too large for a packet travels as a GSO batch or by TCP
 // in any case, so it takes more commands. Other batches fit one packet, because native XDP gets
-// each packet alone, and could not acknowledge a GSO batch.
+// each packet alone, and could not acknowledge a GSO batch; see [Limits.GSOBatches].
 func (c *Core) cut(commands [][]byte) (n, size int) {
 	limit := c.batchBytes()
 	if len(commands[0]) > max(limit, instantBytes) {
 		limit = max(limit, largeBatchBytes)
-	} else if len(commands[0]) > max(limit, packetBytes) {
+	} else if len(commands[0]) > max(limit, packetBytes) || c.cfg.Limits.GSOBatches {
 		limit = max(limit, gsoBatchBytes)
 	}
 	return fit(commands, limit, c.cfg.Limits.BatchCommands)

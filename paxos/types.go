@@ -99,6 +99,8 @@ type Limits struct {
 	// BatchBytes is the largest body of one op, unless a single command is larger. The default fits
 	// into one Ethernet frame, because the offload handles no larger ones.
 	BatchBytes int
+	// GSOBatches lets every op fill a GSO batch. It is for a log whose entries no kernel stores.
+	GSOBatches bool
 	// BatchCommands is the largest number of commands in one op; 0 means that only BatchBytes
 	// limits it.
 	BatchCommands int

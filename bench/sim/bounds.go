@@ -64,6 +64,9 @@ func (s *simulation) pauses() wire.Duration {
 // acknowledges for one loss window after an iteration of its replica. If no heartbeat causes an
 // iteration in time, the first entry after each pause goes to user space.
 func (p Plan) steadyOffloads() replica.Offloads {
+	if p.Shared && p.AwaitSync && p.mostShards() > 1 { // entries and acknowledgements share datagrams
+		return p.Kernel.Offloads &^ (replica.OffloadBroadcast | replica.OffloadQuorum)
+	}
 	if p.async() && p.timing().Heartbeat > p.lossWindow() {
 		return p.Kernel.Offloads &^ replica.OffloadAck
 	}

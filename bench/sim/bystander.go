@@ -48,7 +48,7 @@ func newBystander(seed int64, t trouble) *bystander {
 		p.Hosts, p.Replicas, p.Shards, p.Clients = 3, 3, 2, 1
 		p.Window, p.Batch, p.Keep = 64, 1336, 0
 		p.Journal, p.AwaitSync, p.Large, p.OlderLevel, p.Stubborn = false, false, false, false, false
-		p.Kernel = KernelPlan{}
+		p.Kernel, p.Shared = KernelPlan{}, p.Shared && t.name != slowShard
 		p.longHistory = true
 	})
 	s.mortality = 0

@@ -24,10 +24,13 @@ type trouble struct {
 
 func (t trouble) situation() string { return "bystander beside " + t.name }
 
+// slowShard is a trouble of the shard's ports, which shared datagrams would bypass.
+const slowShard = "a slow shard"
+
 // The seeds take these in turn.
 var troubles = []trouble{
 	{"a dead shard", (*bystander).callDeadShard},
-	{"a slow shard", (*bystander).callSlowShard},
+	{slowShard, (*bystander).callSlowShard},
 	{"a full shard", (*bystander).callFullShard},
 	{"bulk writes", (*bystander).writeBulk},
 	{"waiters", (*bystander).addWaiters},

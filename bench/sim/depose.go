@@ -224,10 +224,11 @@ func (d *deposal) hides(c *driver, from wire.Addr, f *wire.Frame) bool {
 	return d.deaf && f.Kind == wire.KindConfirmed && from.IsValid()
 }
 
-// confirmer is the sender of a replica. It checks the answers to the questions of clients.
+// confirmer is the sender of a port. It checks the answers to the questions of clients.
 type confirmer struct {
 	sender
-	s *hosted
+	host *host
+	s    *hosted // the port's replica, if it takes part in the iteration
 }
 
 func (c confirmer) Send(batch []transport.Datagram) error {
@@ -240,14 +241,17 @@ func (c confirmer) Send(batch []transport.Datagram) error {
 			f.Body = f.Body[:len(f.Body)-seal.SignedOverhead]
 		}
 		a, ok := wire.ParseConfirmation(f.Body)
-		if now := c.s.engine.State(); !ok {
-			c.n.w.fail("%v: an answer has another size than its question", c.s)
+		s := c.host.seats[f.Shard]
+		if now := s.engine.State(); !ok {
+			c.n.w.fail("%v: an answer has another size than its question", s)
 		} else if a.Incarnation == now.Incarnation && a.View > now.LastNormal {
-			c.n.w.fail("%v confirms view %d, which it has not entered", c.s, a.View)
+			c.n.w.fail("%v confirms view %d, which it has not entered", s, a.View)
 		}
 	}
 	for i := range batch { // the kernel runs between any two datagrams
-		c.s.between(true)
+		if c.s != nil {
+			c.s.between(true)
+		}
 		_ = c.sender.Send(batch[i : i+1]) // it never fails
 	}
 	return nil

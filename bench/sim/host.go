@@ -1,12 +1,10 @@
 package sim
 
 import (
-	"errors"
 	"fmt"
 	"math/rand"
 	randv2 "math/rand/v2"
 	"net/netip"
-	"runtime/debug"
 
 	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/transport"
@@ -86,6 +84,8 @@ type hosted struct {
 	killed     *engine.Engine
 	starts     int // number of starts; iterations that were scheduled in an earlier incarnation have no effect
 	inbox      []transport.Datagram
+	loop       *loop // nil while it is down
+	awaitsDisk bool  // see [replica.Replica.AwaitsDisk]
 	planned    bool
 	turning    bool
 	iterations int
@@ -167,6 +167,7 @@ func (s *hosted) boot() {
 	}
 	s.starts++
 	s.inbox, s.planned, s.alarmAt = nil, false, 0
+	s.regroup()
 	s.plan(0)
 }
 
@@ -247,16 +248,9 @@ func (s *hosted) kill() {
 		}
 	}
 	s.replica, s.engine = nil, nil
+	s.leaveLoop()
 	s.starts++
 	s.inbox = nil
-}
-
-func (s *hosted) receive(d transport.Datagram) {
-	if s.replica == nil || s.ingress(d) || len(s.inbox) >= inboxLimit {
-		return
-	}
-	s.inbox = append(s.inbox, d)
-	s.plan(s.c.w.between(2*wire.Microsecond, 20*wire.Microsecond))
 }
 
 // plan schedules an iteration.
@@ -308,31 +302,9 @@ func (s *hosted) checkDone(now wire.Time) {
 	}
 }
 
-// iterate runs one step of the replica with all messages that have arrived.
-func (s *hosted) iterate() {
-	if s.replica == nil || s.host.paused {
-		return
-	}
-	in := s.inbox
-	s.inbox = nil
-	s.turning, s.turnedAt = true, s.c.w.now
-	s.iterations++
-	defer func() {
-		s.turning = false
-		if p := recover(); p != nil {
-			s.c.w.fail("%v panics: %v\n%s", s, p, debug.Stack())
-		}
-	}()
-	s.replica.AfterWait()
-	t := s.host.clock.read(s.c.w.now)
-	s.engine.SetCompactions(uint64(wire.Duration(t.Now) / compactEvery))
-	if err := s.replica.Step(t, in, confirmer{sender{s.c.net, s.port}, s}); errors.Is(err, replica.ErrReload) {
-		s.reload()
-		return
-	} else if err != nil {
-		s.c.w.fail("%v: %v", s, err)
-		return
-	}
+// afterStep lets a replica sleep, and checks what its step has done.
+func (s *hosted) afterStep(t replica.Instant) {
+	s.awaitsDisk = s.replica.AwaitsDisk()
 	s.between(true)
 	s.checkDone(t.Now)
 	s.sleep(max(wire.Microsecond, s.replica.BeforeWait(t.Now)))

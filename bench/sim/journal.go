@@ -224,7 +224,7 @@ func (j *journal) sync() {
 		j.syncing = false
 		j.write(min(n, len(j.waiting))) // a checkpoint may have made some needless
 		if j.s.c.plan.AwaitSync {
-			j.s.plan(0)
+			j.s.wrote()
 		}
 		j.sync()
 	})

@@ -38,6 +38,8 @@ type Plan struct {
 	// storedLevel, if not 0, is a level below the floor. The replicas know no higher one until they
 	// restart, so they serve nobody until then, and leave a log of that level.
 	storedLevel wire.Level
+	// Shared says that the replicas of a host share loops and datagrams.
+	Shared bool
 	// Narrow says that links drop all datagrams above a size.
 	Narrow bool
 	// geography says which hosts are at a distance from each other, which is a delay one way.
@@ -136,5 +138,6 @@ func (p Plan) limits() paxos.Limits {
 	l := paxos.DefaultLimits()
 	l.Window, l.BatchBytes, l.KeepEntries = p.Window, p.Batch, p.Keep
 	l.BatchCommands = p.Settings.BatchCommands
+	l.GSOBatches = p.Shared && p.AwaitSync && p.Batch == paxos.DefaultLimits().BatchBytes && p.Settings.BatchBytes == 0
 	return l
 }

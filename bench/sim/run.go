@@ -156,6 +156,7 @@ func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation
 	plan.drawLarge(seed)
 	plan.drawOlderLevel(seed)
 	plan.drawCrowd(seed)
+	plan.drawLoops(seed)
 	if swarm {
 		plan.drawSizes(seed)
 	}

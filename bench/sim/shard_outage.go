@@ -53,7 +53,7 @@ func newShardOutage(seed int64, fault shardFault) *shardOutage {
 		p.Hosts, p.Replicas, p.Shards, p.Clients = 3, 3, 3, 0
 		p.Window, p.Batch, p.Keep, p.Retention, p.Garbage = 64, 1336, 0, 30*wire.Second, 4<<20
 		p.Journal, p.Large, p.OlderLevel = p.Journal || fault.needsJournal, false, false
-		p.Kernel = KernelPlan{}
+		p.Kernel, p.Shared = KernelPlan{}, p.Shared && !fault.atPorts
 		p.longHistory, p.longSessions = true, true
 	})
 	s.mortality, s.stranger = 0, nil

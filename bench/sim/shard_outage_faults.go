@@ -11,6 +11,8 @@ type shardFault struct {
 	name         string
 	inject       func(*shardOutage)
 	needsJournal bool
+	// atPorts: the fault is one of the shard's ports, which shared datagrams would bypass.
+	atPorts bool
 	// answers means that the leader says why requests wait. Clients then withdraw a transaction
 	// only if somebody needs its keys.
 	answers bool
@@ -25,18 +27,18 @@ var shardFaults = []shardFault{
 		leader := o.leaderOf(faultyShard)
 		o.kill(slices.DeleteFunc(slices.Clone(o.c.shards[faultyShard]), func(s *hosted) bool { return s == leader }))
 	}},
-	{name: "that is cut off", inject: func(o *shardOutage) {
+	{name: "that is cut off", atPorts: true, inject: func(o *shardOutage) {
 		o.spoil(func(from, to *port) bool { return o.isFaulty(from) || o.isFaulty(to) }, badLink{loss: 1})
 	}},
-	{name: "that receives nothing", inject: func(o *shardOutage) {
+	{name: "that receives nothing", atPorts: true, inject: func(o *shardOutage) {
 		cut := o.drawOthers()
 		o.spoil(func(from, to *port) bool { return cut(from) && o.isFaulty(to) }, badLink{loss: 1})
 	}},
-	{name: "whose answers are lost", inject: func(o *shardOutage) {
+	{name: "whose answers are lost", atPorts: true, inject: func(o *shardOutage) {
 		cut := o.drawOthers()
 		o.spoil(func(from, to *port) bool { return o.isFaulty(from) && cut(to) }, badLink{loss: 1})
 	}},
-	{name: "that is slow", inject: func(o *shardOutage) {
+	{name: "that is slow", atPorts: true, inject: func(o *shardOutage) {
 		o.slowTrip = 50 * wire.Millisecond << o.w.rand.Intn(4)
 		o.spoil(func(from, to *port) bool { return o.isFaulty(from) != o.isFaulty(to) }, badLink{delay: o.slowTrip / 2})
 	}},

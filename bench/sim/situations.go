@@ -62,6 +62,7 @@ func Situations(loss bool) (all []Situation) {
 		readOnlyOneRound, readOnlyValidated, readOnlyInSteps, scanOneRound, readByClient, readDeposed,
 		sharedRead, sharedSkipped, mergedCommit, mergedAcross, mergedSum, mergedResent, mergedLeft, mergedAsked,
 		lastCommit, pipelinedCommit, withdrawnByClient, withdrawnVote, olderLevelRun,
+		loopShared, loopSplit, memberDetour, requestDetour, detourPassed,
 		readByLease, readByRound, pastRead, pastReread, pastScan, pastOwn, pastTimestamp, pastTooOld, pastAbandons,
 		kernelAlone, kernelFencedBetween, kernelFenceFound, kernelGapResumed, kernelFullResumed, kernelSwitched, kernelDetached,
 		kernelClaimed, kernelClaimLost, kernelPlain, kernelStored, kernelRecorded, kernelCounted, kernelBroadcast, kernelFences, kernelExhausted,

@@ -145,6 +145,10 @@ const (
 	// TickEvery is the shortest interval between two ticks of the engine. A timer can be late by as
 	// much, so it is shorter than the others.
 	TickEvery = 2 * wire.Millisecond
+	// CarrierDivisor is the divisor of the election timeout that gives the patience for a port
+	// which carries the frames of several shards. After an idle leader's first heartbeat without an
+	// answer, several more take the shard's own port before a follower misses its leader.
+	CarrierDivisor = 5
 	// TidyEvery is the time between two steps of tidying the store.
 	TidyEvery = 4 * wire.Millisecond
 	// ProofEvery is the time between two rounds that prove that the offloads work. After a miss the

@@ -203,6 +203,9 @@ func (e *Engine) Standing() (wire.View, wire.Incarnation) { return e.core.Standi
 // Wall returns the time that answers to clients carry.
 func (e *Engine) Wall() int64 { return e.leader.Wall() }
 
+// Level returns the feature level of the applied state.
+func (e *Engine) Level() wire.Level { return e.state.Level() }
+
 // Hash returns the digest of the applied state. Replicas that have applied the same op have the
 // same one.
 func (e *Engine) Hash() uint64 { return e.state.Hash() }

@@ -36,7 +36,6 @@ const (
 type backlog struct {
 	requests  []transport.Datagram // copies, the oldest first
 	bytes     int                  // their cost
-	full      int                  // batches in succession
 	iteration []transport.Datagram // memory of next
 }
 
@@ -49,21 +48,10 @@ func cost(d *transport.Datagram) int {
 }
 
 // next takes the datagrams that have arrived, and returns those of the next iteration.
-func (b *backlog) next(in []transport.Datagram) []transport.Datagram {
+func (b *backlog) next(in []transport.Datagram, a allowance) []transport.Datagram {
 	clear(b.iteration)
 	b.iteration = b.iteration[:0]
-	arrived, packets := 0, 0
-	for i := range in {
-		arrived += len(in[i].Data)
-		if packets++; len(in[i].Data) > ethernetMTU && len(in[i].Data) <= pathmtu.MaxGSOBatch {
-			packets += len(in[i].Data) / packetBytes
-		}
-	}
-	take := shortIterationBytes
-	if b.full++; packets < fullBatch {
-		b.full, take = 0, iterationBytes
-	}
-	if b.bytes == 0 && b.full < fullIterations && arrived <= burstBytes {
+	if b.bytes == 0 && !a.crowded {
 		return in
 	}
 	for _, d := range in {
@@ -74,10 +62,51 @@ func (b *backlog) next(in []transport.Datagram) []transport.Datagram {
 			b.iteration = append(b.iteration, d)
 		}
 	}
-	for rest := min(max(b.bytes-take, 0), maxBacklogBytes); b.bytes > rest; {
+	for rest := min(max(b.bytes-a.bytes, 0), maxBacklogBytes); b.bytes > rest; {
 		b.iteration, b.bytes = append(b.iteration, b.requests[0]), b.bytes-cost(&b.requests[0])
 		b.requests[0] = transport.Datagram{}
 		b.requests = b.requests[1:]
 	}
 	return b.iteration
+}
+
+// allowance says how many requests each replica of a loop may take in an iteration.
+type allowance struct {
+	// crowded: requests wait even if there is no backlog yet.
+	crowded bool
+	// bytes is what a replica takes from its backlog. It is the same for all, so a quiet shard
+	// never waits for the backlog of another.
+	bytes int
+}
+
+// intake measures what arrives at the ports of a loop. A port that carries the frames of several
+// shards can be flooded although each of them gets few.
+type intake struct {
+	full int // iterations in succession in which a port has returned a full batch
+	// These describe the present iteration. packets is the most of one port.
+	bytes, packets int
+}
+
+// add counts what one port has returned.
+func (n *intake) add(in []transport.Datagram) {
+	packets := 0
+	for i := range in {
+		n.bytes += len(in[i].Data)
+		if packets++; len(in[i].Data) > ethernetMTU && len(in[i].Data) <= pathmtu.MaxGSOBatch {
+			packets += len(in[i].Data) / packetBytes
+		}
+	}
+	n.packets = max(n.packets, packets)
+}
+
+// allow ends the count of an iteration in which so many replicas have work.
+func (n *intake) allow(replicas int) allowance {
+	take := shortIterationBytes
+	n.full++
+	if n.packets < fullBatch {
+		n.full, take = 0, iterationBytes
+	}
+	a := allowance{crowded: n.full >= fullIterations || n.bytes > burstBytes, bytes: max(take/max(replicas, 1), minDatagramCost)}
+	n.bytes, n.packets = 0, 0
+	return a
 }

@@ -15,9 +15,11 @@ func TestBacklog(t *testing.T) {
 
 func overtake(t *testing.T, batch, size int) {
 	var b backlog
+	var arrived intake
 	var sent, taken wire.Op
 	iteration := func(in []transport.Datagram) (requests, others int) {
-		for _, d := range b.next(in) {
+		arrived.add(in)
+		for _, d := range b.next(in, arrived.allow(1)) {
 			if f, _, _, _ := wire.Parse(d.Data); f.Kind == wire.KindAccepted {
 				others++
 			} else if requests, taken = requests+1, taken+1; f.Op != taken {

@@ -51,7 +51,7 @@ func TestTheEngineLearnsTheLoadOfItsLoop(t *testing.T) {
 		}
 		e := &worker{}
 		r := replica.New(replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0)}, DatagramBytes: 1400}, e, &replica.MemoryDisk{}, replica.UserSpace{})
-		l := replica.NewLoop(r, &workConn{conn, e, []time.Duration{0, time.Second, time.Second / 4}}, replica.SystemClock{})
+		l := alone(r, &workConn{conn, e, []time.Duration{0, time.Second, time.Second / 4}}, replica.SystemClock{})
 		if err := l.Run(t.Context()); err != nil || !slices.Equal(e.idle, []bool{true, false, true}) {
 			t.Errorf("idle: %v, %v", e.idle, err)
 		}
@@ -66,7 +66,7 @@ func TestAQuestionWaitsForTheIterationAfterAPause(t *testing.T) {
 		}
 		iterations, left := &workConn{conn, &worker{}, []time.Duration{time.Minute, time.Minute, 0}}, -1
 		r := replica.New(replica.Config{Cluster: 7, Peers: []wire.Addr{at(0, 0)}, DatagramBytes: 1400}, iterations.engine, &replica.MemoryDisk{}, replica.UserSpace{})
-		l := replica.NewLoop(r, iterations, replica.SystemClock{})
+		l := alone(r, iterations, replica.SystemClock{})
 		go func() { _ = l.Do(t.Context(), func(*replica.Replica) { left = len(iterations.work) }) }()
 		if err := l.Run(t.Context()); err != nil || left != 1 {
 			t.Errorf("it is answered with %d of 3 turns left: %v", left, err)

@@ -59,6 +59,8 @@ type Engine interface {
 	// Wall returns the time by the wall clocks of the shard, in nanoseconds since the Unix epoch.
 	// Only a leader that serves knows it; others return 0.
 	Wall() int64
+	// Level returns the feature level of the applied state.
+	Level() wire.Level
 	// Membership returns the present members of the shard. Ready reports each change.
 	Membership() paxos.Membership
 	// Fitness returns the measurements by which the shard finds a degraded leader. The replica adds

@@ -30,7 +30,7 @@ type roomy interface {
 
 // hasRoom reports whether a large answer can be queued now.
 func (r *Replica) hasRoom(to wire.Addr, bytes int) bool {
-	conn, ok := r.conn.(roomy)
+	conn, ok := r.router.forAnswer(to).conn.(roomy)
 	return !ok || conn.HasRoom(to, bytes)
 }
 

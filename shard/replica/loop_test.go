@@ -26,14 +26,19 @@ func newReplica() *replica.Replica {
 		&listener{}, &replica.MemoryDisk{}, replica.UserSpace{})
 }
 
+// alone returns the task of a replica that is the only one of its node.
+func alone(r *replica.Replica, conn transport.Conn, clock replica.Clock) *replica.Task {
+	return replica.NewLoops(replica.LoopsConfig{Clock: clock}).NewTask(r, conn)
+}
+
 // running starts the loop of a replica.
-func running(t *testing.T, r *replica.Replica) (l *replica.Loop, stop func() error) {
+func running(t *testing.T, r *replica.Replica) (l *replica.Task, stop func() error) {
 	t.Helper()
 	conn, err := transport.NewNetwork().Listen(at(0, 0))
 	if err != nil {
 		t.Fatal(err)
 	}
-	l = replica.NewLoop(r, conn, replica.SystemClock{})
+	l = alone(r, conn, replica.SystemClock{})
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- l.Run(ctx) }()
@@ -146,7 +151,7 @@ func TestLoopEnds(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err) // the one before has not given its address back
 		}
-		l := replica.NewLoop(newReplica(), c.wrap(conn), replica.SystemClock{})
+		l := alone(newReplica(), c.wrap(conn), replica.SystemClock{})
 		if err := l.Run(t.Context()); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -231,7 +236,7 @@ func TestNothingIsDroppedWhileAJournalIsFullForAMoment(t *testing.T) {
 			t.Errorf("%v leaves before the journal has the entry", wire.KindOf(datagram))
 		}
 	}
-	if err := replica.NewLoop(r, &busyConn{conn, 10, count}, j).Run(t.Context()); err != nil {
+	if err := alone(r, &busyConn{conn, 10, count}, j).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if c := r.Counters(); c.JournalFailures != 2 || c.Dropped != 0 || sent != 2 {

@@ -29,6 +29,7 @@ func (NoopEngine) Fitness() *fitness.Member                    { return new(fitn
 func (NoopEngine) Late(Instant, wire.Duration)                 {}
 func (NoopEngine) Expect(Instant, int) bool                    { return false }
 func (NoopEngine) SetIdle(bool)                                {}
+func (NoopEngine) Level() wire.Level                           { return 0 }
 func (NoopEngine) SetPathBytes(int)                            {}
 func (NoopEngine) Synced(Instant, wire.View, wire.Op)          {}
 func (NoopEngine) OnDisk(Instant, wire.View, wire.Op)          {}

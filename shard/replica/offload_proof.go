@@ -411,10 +411,9 @@ func (r *Replica) sendProof(to wire.ReplicaID, kind wire.Kind, chosen, op wire.O
 }
 
 // sendAlone sends a frame in a datagram of its own, because the kernel handles no others, and
-// so that no frame of the protocol shares its fate. A connection that fails does so again at the
-// end of the iteration.
+// so that no frame of the protocol shares its fate.
 func (r *Replica) sendAlone(to wire.Addr, f *wire.Frame) {
-	_ = r.flush()
-	r.queued(r.out.Put(to, f, r.cfg.Keys.For(f.Kind)))
-	_ = r.flush()
+	r.router.own.send()
+	r.queued(r.router.own.Put(to, f, r.cfg.Keys.For(f.Kind)))
+	r.router.own.send()
 }

@@ -26,6 +26,6 @@ func (r *Replica) answerUnreadable(from wire.Addr, datagram []byte) {
 	if answer, ok := seal.Unreadable(datagram); ok {
 		r.counters.Unreadable++
 		r.counters.FramesOut++
-		r.queued(r.out.Put(from, &answer, wire.Key{}))
+		r.queued(r.router.own.Put(from, &answer, wire.Key{}))
 	}
 }

@@ -121,6 +121,7 @@ func (r *Replica) keep(t Instant, d *duties) bool {
 		return false
 	}
 	if d.Persist != nil {
+		r.willBlock()
 		if err := r.disk.Save(*d.Persist); err != nil {
 			r.counters.PromiseFailures++
 			r.withhold(t, d, fmt.Errorf("the promise of view %d is not saved: %w", d.Persist.View, err), times.SaveEvery)

@@ -73,8 +73,8 @@ type Config struct {
 	// operator changes it node by node.
 	Timing paxos.Timing
 	// Limits are the limits of the shards' logs. The zero value means the defaults. If only
-	// BatchBytes is 0, an entry fills one datagram. KeepBytes is lowered if the logs of all
-	// replicas would need too much memory together.
+	// BatchBytes is 0, an entry fills one datagram, or with [Sync] one GSO batch. KeepBytes is
+	// lowered if the logs of all replicas would need too much memory together.
 	Limits paxos.Limits
 	// RecoverAfter is how long the client of a prepared transaction may be silent before its
 	// participants start transaction recovery; 0 means 250 ms.
@@ -232,6 +232,9 @@ func checkKeys(k wire.Keys) error {
 // sizes sets the default size of datagrams and batches, which depend on the interface of the
 // address.
 func (c *Config) sizes(addr wire.Addr) {
+	if c.Durability == Sync && c.Limits.BatchBytes == 0 {
+		c.Limits.GSOBatches = true
+	}
 	if c.DatagramBytes == 0 {
 		c.DatagramBytes = transport.BytesAt(addr.Addr())
 	}

@@ -181,7 +181,7 @@ func undone(id topology.ID) admin.Problem {
 func (k *keeper) do(run context.Context, duty metadata.Duty) (changed bool) {
 	n, id := k.n, topology.ID(duty.Shard)
 	s := n.hosted.find(id)
-	if k.loading[id] != nil || s != nil && s.loop.Load() == nil {
+	if k.loading[id] != nil || s != nil && s.task.Load() == nil {
 		return false // the duty comes again when it has loaded
 	}
 	if f, failed := k.failed[id]; failed && time.Now().Before(f.retryAt) || run.Err() != nil {

@@ -58,7 +58,7 @@ func startWhileAway(t *testing.T) (wrong string) {
 		time.Sleep(10 * time.Millisecond)
 	}
 	moveBack()
-	for s := n.hosted.find(1); s == nil || s.loop.Load() == nil; s = n.hosted.find(1) {
+	for s := n.hosted.find(1); s == nil || s.task.Load() == nil; s = n.hosted.find(1) {
 		n.must(n.ctx.Err())
 		time.Sleep(10 * time.Millisecond)
 	}

@@ -118,8 +118,8 @@ func (w *fileWatch) repair() (f findings) {
 
 // repairReplica checks the files of one replica, and begins to repair them.
 func (w *fileWatch) repairReplica(s *hosted, f *findings) {
-	loop := s.loop.Load()
-	if loop == nil {
+	task := s.task.Load()
+	if task == nil {
 		return
 	}
 	lost, noPromise := w.repairPromise(s)
@@ -131,7 +131,7 @@ func (w *fileWatch) repairReplica(s *hosted, f *findings) {
 	f.add(lost, noMark)
 	f.add(s.journal.RepairRing(func(fn func()) {
 		// Without a time limit, fn has run or never will.
-		_ = loop.Do(context.Background(), func(*replica.Replica) { fn() })
+		_ = task.Do(context.Background(), func(*replica.Replica) { fn() })
 	}))
 	// The next process would ignore a journal without its promise, and trust one without its mark.
 	if noPromise != nil || noMark != nil {
@@ -151,7 +151,7 @@ func (w *fileWatch) repairReplica(s *hosted, f *findings) {
 
 // needsRepair reports whether the disk lacks what the journal has lost. Any goroutine may call it.
 func (s *hosted) needsRepair() bool {
-	return s.loop.Load() != nil && s.journal != nil && !s.journal.Repaired()
+	return s.task.Load() != nil && s.journal != nil && !s.journal.Repaired()
 }
 
 // repairPromise writes the promise file of a replica again if it is lost.

@@ -28,7 +28,7 @@ type hosted struct {
 	disk  replica.Disk
 	// journal is nil while the data is only in memory.
 	journal *journal.Journal
-	loop    atomic.Pointer[replica.Loop] // nil until the replica has started
+	task    atomic.Pointer[replica.Task] // nil until the replica has started
 	load    loadMeter
 	// checkpoint is how its checkpoints go, and saved how many pieces they have, without failed
 	// ones.
@@ -232,11 +232,11 @@ func (n *Node) disk(id topology.ID) replica.Disk {
 
 // do runs fn in the replica's own goroutine.
 func (s *hosted) do(ctx context.Context, fn func(*replica.Replica)) error {
-	loop := s.loop.Load()
-	if loop == nil || s.reloads.Load() {
+	task := s.task.Load()
+	if task == nil || s.reloads.Load() {
 		return health.ErrNotStarted
 	}
-	return loop.Do(ctx, fn)
+	return task.Do(ctx, fn)
 }
 
 // ask is [hosted.do] for a function with a result. If it fails, the function may still run, and its

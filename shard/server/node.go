@@ -19,6 +19,7 @@ import (
 	"github.com/anodekv/anode/shard/hosting"
 	"github.com/anodekv/anode/shard/offload"
 	"github.com/anodekv/anode/shard/process"
+	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/shard/status"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -39,6 +40,7 @@ type Node struct {
 	proofKey wire.Key
 	secrets  *seal.Keys // for the base port; nil without keys
 	hosted   hostedSet
+	loops    *replica.Loops
 	disks    sync.Map // the replica.Disk of each shard, by its ID
 	// memory records how much memory the node's data takes.
 	memory  *process.Memory
@@ -76,6 +78,7 @@ func newNode(cfg Config, data *dataDir) *Node {
 	n := &Node{cfg: cfg, data: data, memory: process.NewMemory(0, 0), audit: audit.New(cfg.Log), loaded: make(chan struct{}),
 		proofKey: proofKey(cfg.Keys), secrets: seal.ForNode(cfg.Keys, cfg.Encryption), startedAt: time.Now(), packetBytes: cfg.DatagramBytes}
 	n.fastCommits.Store(cfg.FastCommits)
+	n.loops = replica.NewLoops(replica.LoopsConfig{Clock: cfg.Clock, Election: cfg.Timing.Election, Appended: n.journals.write})
 	n.entries.init(&n.cfg, data, &n.problems)
 	n.blocked = blockedPorts{problems: &n.problems, of: map[string]map[wire.Addr]error{}}
 	n.offloads = offloads{cfg: &n.cfg, problems: &n.problems, wg: &n.wg}

@@ -54,7 +54,7 @@ func (j *pressedJournal) BeginCheckpoint(op wire.Op, rest *paxos.JournalRecords)
 // runLoop runs the loop of a replica. If that ends because it needs its dropped keys, the keeper
 // starts it again.
 func (s *hosted) runLoop(run context.Context, log *slog.Logger) error {
-	err := s.loop.Load().Run(run)
+	err := s.task.Load().Run(run)
 	if !errors.Is(err, replica.ErrReload) {
 		return err
 	}

@@ -49,8 +49,7 @@ func (n *Node) startReplica(run context.Context, s *hosted) (err error) {
 		return err
 	}
 	run, s.end = context.WithCancel(run)
-	loop := replica.NewLoop(r, conn, n.cfg.Clock)
-	s.loop.Store(loop)
+	s.task.Store(n.loops.NewTask(r, conn))
 	n.wg.Go(func() {
 		defer close(s.done)
 		s.err = s.runLoop(run, n.cfg.Log)

@@ -126,7 +126,7 @@ func (d *diskSpace) newPlan(uses []diskUse) spacePlan {
 func (s *hosted) diskUse() diskUse {
 	r := &s.space
 	use := diskUse{checkpoint: r.checkpoint(), old: r.old.Load(), claimed: r.claimed.Load(), saved: r.saved.Load(), unable: true}
-	if s.loop.Load() != nil && s.journal != nil {
+	if s.task.Load() != nil && s.journal != nil {
 		use.unwritten, use.unable = s.journal.Stats().Unwritten, r.unable.Load()
 	}
 	return use

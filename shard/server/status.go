@@ -211,7 +211,7 @@ func (n *Node) askAll(ctx context.Context) []report {
 				seen.Err, seen.ReplicaRef, seen.Members = errors.Join(err, s.failure()), n.place(s.Shard), n.members(s.Shard)
 				seen.Load = s.load.describe()
 			} else {
-				seen.Transport = s.loop.Load().Transport()
+				seen.Transport = s.task.Load().Transport()
 			}
 			out[i] = seen
 		})
@@ -234,7 +234,7 @@ func (s *hosted) state(r *replica.Replica, slotsPlanned bool) report {
 	if out.Role.Serving {
 		out.Usage = e.Usage()
 	}
-	out.Users, out.Busy = e.Participant().Users().Digest(), s.loop.Load().Busy()
+	out.Users, out.Busy = e.Participant().Users().Digest(), s.task.Load().Busy()
 	if s.journal != nil {
 		out.Journal, out.Waits = s.describeJournal(), r.DiskError() != nil
 	}
