@@ -68,7 +68,7 @@ func (c *Conn) iterate(in []transport.Datagram) nextIteration {
 			c.mu.Unlock()
 			continue
 		}
-		transport.EachWith(in[i].Data, c.keys, c.cipher, func(f wire.Frame) { c.receive(now, &f) })
+		transport.EachWith(in[i].Data, c.keys, c.cipher, func(f wire.Frame) { c.receive(now, in[i].Addr, &f) })
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -147,8 +147,14 @@ func (c *Conn) sleepTime(now, due wire.Time, received bool) time.Duration {
 
 // receive passes a frame to the coordinator if it comes from this cluster. Its sender may have a
 // replica ID of later members than the known ones.
-func (c *Conn) receive(now wire.Time, f *wire.Frame) {
+func (c *Conn) receive(now wire.Time, source wire.Addr, f *wire.Frame) {
 	if f.Cluster != c.cluster || int64(f.Shard) >= int64(len(c.addrs)) || f.Sender >= wire.MaxReplicas {
+		return
+	}
+	if members := c.addrs[f.Shard]; int(f.Sender) < len(members) {
+		c.sharing.answered(members[f.Sender], source, f)
+	}
+	if f.Kind == wire.KindSharing {
 		return
 	}
 	from := coordinator.Target{Shard: f.Shard, Replica: f.Sender}
@@ -202,7 +208,7 @@ func (c *Conn) carryOut(now wire.Time) int {
 		c.askEverybody(now)
 	}
 	if len(r.Send) > 0 {
-		c.unlocked(func() { c.sendRequests(r.Send) })
+		c.unlocked(func() { c.sendRequests(now, r.Send) })
 	}
 	// A program may exit when its call returns, so the Commits have left first.
 	return c.wakeCallers()
@@ -215,19 +221,30 @@ func (c *Conn) unlocked(part func()) {
 	part()
 }
 
-func (c *Conn) sendRequests(requests []coordinator.Outgoing) {
+func (c *Conn) sendRequests(now wire.Time, requests []coordinator.Outgoing) {
+	c.sharing.begin()
+	for i := range requests {
+		if m := &requests[i]; int(m.To.Replica) < len(c.addrs[m.To.Shard]) {
+			c.sharing.count(c.addrs[m.To.Shard][m.To.Replica], m)
+		}
+	}
 	for i := range requests {
 		m := &requests[i]
 		if int(m.To.Replica) >= len(c.addrs[m.To.Shard]) {
 			continue // the shard has shrunk, or is removed
 		}
 		mark := fitness.ClientMark(c.follower.distances[m.To.Shard].nearerThan(m.To.Replica))
+		to, op, shared := c.sharing.route(now, c.addrs[m.To.Shard][m.To.Replica], m)
 		f := wire.Frame{
-			Header: wire.Header{Kind: m.Kind, Cluster: c.cluster, Shard: m.To.Shard, View: m.View, Chosen: m.Proof, Sender: wire.ClientSender, Incarnation: mark},
+			Header: wire.Header{Kind: m.Kind, Cluster: c.cluster, Shard: m.To.Shard, View: m.View, Op: op, Chosen: m.Proof, Sender: wire.ClientSender, Incarnation: mark},
 			Body:   m.Body,
 		}
 		// The coordinator retransmits what is lost here, as it does for what the network loses.
-		_ = c.out.Put(c.addrs[m.To.Shard][m.To.Replica], &f, c.keys.Client)
+		if shared {
+			_ = c.out.Pack(to, &f, c.keys.Client)
+		} else {
+			_ = c.out.Put(to, &f, c.keys.Client)
+		}
 	}
 	_ = c.out.Flush(c.socket)
 }

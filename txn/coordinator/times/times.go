@@ -20,6 +20,9 @@ const (
 	// EarliestRetry is the shortest wait for an answer. A random part of up to a quarter keeps
 	// requests that failed together from returning together.
 	EarliestRetry = Retry * 3 / 4
+	// CarrierPatience is for how long a port that carries the requests of several shards may owe an
+	// answer. If it has failed, the first retransmissions take their own ports.
+	CarrierPatience = Retry / 2
 	// RetryMax keeps the load small that clients cause while their shard is unavailable, and is
 	// short enough that a person hardly notices the delay when the shard is back.
 	RetryMax = 500 * millisecond
