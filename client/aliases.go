@@ -63,6 +63,8 @@ type (
 	ClientLoad = status.Client
 	// BusyKey is a key with many requests.
 	BusyKey = status.BusyKey
+	// Handover is a shard that a busy node has given to another leader.
+	Handover = status.Handover
 
 	// ReplicaReport is what a node says about one of its replicas.
 	ReplicaReport = status.Replica

@@ -204,7 +204,7 @@ func (f *configuration) noteChosen(now Time, r *reconfigure) {
 func (f *configuration) preferredLeader(ledFor Duration) []string {
 	d := f.cfg.Metadata
 	if d.Leader == f.cfg.Name || !slices.Contains(f.names, d.Leader) || d.Next != nil && !slices.Contains(d.Next, d.Leader) ||
-		ledFor < times.SettleElections*f.cfg.Timing.Election {
+		!d.Undisputed && ledFor < times.SettleElections*f.cfg.Timing.Election {
 		return nil
 	}
 	return []string{d.Leader}

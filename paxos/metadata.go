@@ -25,6 +25,8 @@ type Metadata struct {
 	// transfers leadership to that member when it is in step, and is not degraded or Urgent is set.
 	Leader string
 	Urgent bool
+	// Undisputed: no other node names another Leader, so a new leader need not wait for metadata.
+	Undisputed bool
 }
 
 // SetMetadata replaces [Config.Past] and [Config.Metadata]. The node's disk must have both.

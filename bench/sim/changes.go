@@ -66,7 +66,7 @@ func changeSituations(m Mode) []Situation {
 	}
 	return slices.Concat(all, within(enough, changeGrew, changeGrewAlone, changeShrank, changeRenumbers, learnerWiped, learnerDeleted,
 		clientOutdated, bootstrapWiped, nodeEmptied, nodeRejoined, nodeMoved, nodeTwins, nodeInUse, nodeReplaced, plansAtOnce, watchCompared, keyExpired, kernelStored),
-		within(soon, learnerUnnamed, deletedHalf, nodeDisplaced, nodeRemoved, deadDrained))
+		within(soon, leadersGathered, leadersPlaced, leadersSpread, learnerUnnamed, deletedHalf, nodeDisplaced, nodeRemoved, deadDrained))
 }
 
 // drawChanges lets machines come and go. Some clusters begin with one replica.

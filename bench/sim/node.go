@@ -29,13 +29,16 @@ type node struct {
 	// named: it has its name. saving: it writes its file. unsaved: it has to do that again.
 	named, saving, unsaved bool
 	duties                 metadata.Host
+	leadership             hosting.Leadership
 	tickAt, dutyAt         wire.Time
 	disks                  uint32 // the count of data directories with which it has taken the name
 }
 
 // startNode starts the process of a host.
 func (c *cluster) startNode(h *host) {
-	n := &node{c: c, host: h, duties: metadata.Host{Name: h.name}}
+	n := &node{c: c, host: h, duties: metadata.Host{Name: h.name, PlacesFirstLeaders: c.plan.Shared}}
+	n.leadership = hosting.Leadership{Name: h.name, Processor: new(hosting.Processor)}
+	n.measure()
 	h.node = n
 	if h.file == nil {
 		h.file, h.joins = &metadata.File{Disk: c.draw(), Metadata: metadata.New(&c.topology)}, c.needsJoin(h)
@@ -235,7 +238,7 @@ func (n *node) store(file metadata.File, digest uint64) {
 // news returns what the replica of a shard has to know.
 func (n *node) news(g wire.ShardID) *hosting.News {
 	news := hosting.NewsOf(n.core, n.view, g)
-	news.Leader = n.duties.Leader(n.host.clock.read(n.c.w.now).Now, n.stored, g)
+	n.leadership.Inform(&news)
 	return &news
 }
 
@@ -243,9 +246,11 @@ func (n *node) news(g wire.ShardID) *hosting.News {
 func (n *node) work() {
 	h := n.host
 	var held []metadata.Held
+	var led []*hosting.Led
 	for _, s := range h.hosted {
 		if s.replica != nil {
 			held = append(held, hosting.Tell(s.replica, n.news(s.shard)))
+			led = s.appendLed(led)
 			s.plan(0)
 		} else if _, written, _ := replica.Load(&s.disk); written {
 			held = append(held, metadata.Held{Shard: s.shard, Stopped: true})
@@ -253,6 +258,7 @@ func (n *node) work() {
 	}
 	now := h.clock.read(n.c.w.now).Now
 	duties := n.duties.Duties(now, n.stored, held)
+	n.decideLeaders(now, led)
 	for _, duty := range duties {
 		if s := h.seats[duty.Shard]; duty.Action != metadata.Delete {
 			s.appear()
@@ -269,6 +275,8 @@ func (n *node) work() {
 	switch {
 	case len(duties) > 0:
 		n.workIn(0)
+	case n.leadership.Busy():
+		n.workIn(busyEvery)
 	case n.duties.Busy(now) && n.c.plan.Moves && (n.c.calm || !n.c.plan.Changes): // it saves a tenth of the time
 		n.workIn(10 * busyEvery)
 	case n.duties.Busy(now):

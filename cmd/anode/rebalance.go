@@ -16,8 +16,9 @@ func rebalanceCommand() *cobra.Command {
 		Use:        "rebalance",
 		SuggestFor: []string{"reshard", "scale", "split"},
 		Short:      "Spread replicas over the nodes, or change the number of shards",
-		Long: `Spread the replicas and leaders over all nodes that are not drained, while the
-cluster serves. Run it after nodes have joined with 'anode serve --join'.
+		Long: `Spread the replicas over all nodes that are not drained, while the cluster
+serves. Run it after nodes have joined with 'anode serve --join'. Shards with
+the same members get the same leader, as far as that node has room for them.
 
 No zone gets a majority of a shard where that is possible, the nodes get equal
 numbers of replicas, and as few replicas as possible move.

@@ -14,3 +14,9 @@ func TestMutants(t *testing.T) {
 	}
 	mutant.Catch(t, "unread-probe-is-lost", "a starved client", func() string { return unreadAnswerIsLost(t) })
 }
+
+func TestMutantsOfSharing(t *testing.T) {
+	for name, rule := range sharingRules {
+		mutant.Catch(t, name, "a rule of shared datagrams", func() string { return mutant.Complaint(rule) })
+	}
+}

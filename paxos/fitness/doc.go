@@ -20,8 +20,11 @@
 //
 // # Load
 //
-// Overload must not move leadership from member to member:
+// Overload must not move leadership from member to member. A node that leads more shards than
+// others gives some away instead, by the [Load] that the members report; see package hosting.
 //
+//   - A member whose node uses all the processor time that it may is not degraded by its stalls,
+//     unless another node may use much more.
 //   - A busy leader counts only its stalls and its disk, because its own queue explains late and
 //     lost answers. Surveys pause if probes would only add to the load.
 //   - If the successor gets the same delay at once, and the former leader loses it, the cause is

@@ -171,6 +171,20 @@ var scenarios = map[string]func(*group){
 		g.atLeader(1, stall)
 		g.expect(2.5, 1, "0 processor")
 	},
+	"overload-is-a-fault": func(g *group) {
+		loaded := func(othersCores Millicores) func(*Member, *Log) {
+			return func(m *Member, log *Log) {
+				if m.SetLoad(Load{Cores: othersCores, Used: 100}); m.Self == 0 {
+					m.SetLoad(Load{Cores: 500, Used: 490})
+					stall(m, log)
+				}
+			}
+		}
+		g.each = loaded(500)
+		g.expect(60, 0)
+		g.each = loaded(2000) // it has a quota that the others lack
+		g.expect(40, 1, "0 processor")
+	},
 	"disk-unmeasured": func(g *group) {
 		g.atLeader(1, func(m *Member, log *Log) { m.Paused(g.now); log.Last = 1 })
 		g.expect(2.5, 1, "0 disk")

@@ -135,6 +135,9 @@ func (j *judge) compare(now wire.Time, m *meter, r wire.ReplicaID) {
 	if !lasts || !m.muchWorse(v.Delay, usual) {
 		v = Verdict{}
 	}
+	if v.Cause == Processor && j.overloaded(m, r) {
+		v = Verdict{}
+	}
 	j.verdicts[r] = v
 }
 

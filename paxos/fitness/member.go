@@ -40,6 +40,7 @@ type Member struct {
 	unsynced             wire.Op
 	unsyncedAt, tickedAt wire.Time
 	resignation          resignation
+	load                 Load // of its node
 }
 
 // resignation is the last leadership transfer of this member. A follower has less work and no
@@ -52,11 +53,11 @@ type resignation struct {
 
 // Enter begins a view.
 func (m *Member) Enter(now wire.Time, cfg Config) {
-	*m = Member{meter: meter{Config: cfg, began: now, nearest: m.nearest}, tickedAt: now, resignation: m.resignation}
+	*m = Member{meter: meter{Config: cfg, began: now, nearest: m.nearest}, tickedAt: now, resignation: m.resignation, load: m.load}
 }
 
-// Inherit keeps the resignation of the same replica among other members.
-func (m *Member) Inherit(before *Member) { m.resignation = before.resignation }
+// Inherit keeps the resignation and the load of the same replica among other members.
+func (m *Member) Inherit(before *Member) { m.resignation, m.load = before.resignation, before.load }
 
 // Log is the state of a member's log.
 type Log struct {
@@ -83,6 +84,7 @@ func (m *Member) Tick(now wire.Time, log Log) {
 	var distance wire.Duration
 	m.own, distance = m.endPeriod(now, m.Leads || m.findings.Survey, unreached)
 	if m.Leads {
+		m.own.Load = m.load
 		m.judge.reports[m.Self] = m.own
 		m.findings = m.judge.endPeriod(now, &m.meter)
 		m.judge.learnLoad(m.Self, m.own.Least <= m.floor()+2*distance)
@@ -127,6 +129,7 @@ func (m *Member) NextProbe() (probe uint64, at wire.Time, ok bool) {
 // Report returns what a follower tells its leader.
 func (m *Member) Report(now wire.Time) Report {
 	r := m.own
+	r.Load = m.load
 	if now < m.resignation.until {
 		r.Resigned = m.resignation.cause
 	}

@@ -44,16 +44,20 @@ type Report struct {
 	Resigned Cause
 	// Complaints counts the clients that get no answer from the leader.
 	Complaints uint16
+	Load       Load
 }
 
 // Fields codes a report.
 func (r *Report) Fields(c codec.Coder) []byte {
-	c.Struct(5)
+	optional := c.StructWithOptional(5, r.Load != Load{})
 	codec.Int(&c, &r.Least)
 	codec.Int(&c, &r.Most)
 	codec.Uint(&c, &r.Cause)
 	codec.Uint(&c, &r.Resigned)
 	codec.Uint(&c, &r.Complaints)
+	if optional > 0 {
+		c.Nested(r.Load.fields)
+	}
 	return c.End()
 }
 

@@ -40,6 +40,8 @@ type NodeStatus struct {
 	Zone     string          `json:"zone,omitempty"`
 	// Drained: the node is a member of no shard, and the plan keeps it so.
 	Drained bool `json:"drained,omitempty" metric:"node_drained" help:"Whether the node is drained, and has no replicas left."`
+	// Loops is the number of goroutines that drive the replicas, without those that start or block.
+	Loops int `json:"loops" metric:"loops" help:"Loops that drive the replicas of the node. Each uses at most one core, and a busy one splits."`
 	// DiskFree is the room that is left in the data directory, or -1 if that is not known.
 	DiskFree int64 `json:"disk_free_bytes" metric:"disk_free_bytes" help:"Free space in the data directory; -1 if it is not known."`
 	// DiskReserve is the part of it that the node keeps for starts, deletes and checkpoints.

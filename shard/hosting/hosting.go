@@ -3,6 +3,7 @@
 // A node asks [metadata.Host] which replicas to run. It starts each with [News.First],
 // [News.Configure] and [News.Locate], calls [Tell] after each change of the metadata and whenever
 // it asks for its duties, and publishes what [replica.Config.Members] tells it to.
+// [Leadership] decides which shards it gives to other leaders.
 package hosting
 
 import (
@@ -10,6 +11,7 @@ import (
 
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/paxos"
+	"github.com/anodekv/anode/paxos/fitness"
 	"github.com/anodekv/anode/shard/gossip"
 	"github.com/anodekv/anode/shard/replica"
 	"github.com/anodekv/anode/txn/metadata"
@@ -30,12 +32,14 @@ type News struct {
 	Nodes  map[string]wire.Addr
 	// Silent are nodes that are known not to answer. A leader adds the members that it misses.
 	Silent []string
-	// Leader is the result of [metadata.Host.Leader]. With Urgent it replaces a damaged one.
-	Leader string
-	Urgent bool
+	// Leader, Urgent and Undisputed are as in [paxos.Metadata]. Urgent replaces a damaged leader.
+	Leader             string
+	Urgent, Undisputed bool
+	// Load is that of the node.
+	Load fitness.Load
 }
 
-// NewsOf returns what the replica of a shard has to know, except for [News.Leader].
+// NewsOf returns what the replica of a shard has to know, except for [Leadership.Inform].
 func NewsOf(c *gossip.Core, v *gossip.View, id wire.ShardID) News {
 	nodes := make(map[string]wire.Addr, len(v.Bases))
 	for name, base := range v.Bases {
@@ -79,7 +83,7 @@ func (n *News) Locate(cfg *replica.Config) {
 func (n *News) forCore(down []string) (paxos.Past, paxos.Metadata) {
 	s, wanted := n.Metadata.Shard(n.Shard), n.Metadata.Wanted(n.Shard)
 	return paxos.Past{Served: n.MayHaveServed, Epoch: s.Epoch},
-		paxos.Metadata{Members: s.Members, Next: metadata.Step(s.Members, wanted, down), Wanted: wanted, Leader: n.Leader, Urgent: n.Urgent}
+		paxos.Metadata{Members: s.Members, Next: metadata.Step(s.Members, wanted, down), Wanted: wanted, Leader: n.Leader, Urgent: n.Urgent, Undisputed: n.Undisputed}
 }
 
 // changing is the engine of a replica whose members can change.
@@ -96,6 +100,7 @@ func Tell(r *replica.Replica, n *News) metadata.Held {
 		return metadata.Held{Shard: n.Shard, Left: true}
 	}
 	r.LocateNodes(n.Shards, n.Nodes)
+	r.Engine().Fitness().SetLoad(n.Load)
 	e := r.Engine().(changing)
 	down, present := slices.Clone(n.Silent), e.Presence().Members
 	for i, name := range e.Membership().Names {

@@ -34,7 +34,7 @@ func LimitMayBeHidden() bool { return limitMayBeHidden(os.DirFS("/")) }
 
 func limitMayBeHidden(root fs.FS) bool {
 	limit, _ := tightestGroup(root)
-	return limit == 0 && slices.ContainsFunc(memoryHierarchies(root), func(h hierarchy) bool {
+	return limit == 0 && slices.ContainsFunc(hierarchiesOf(root, "memory"), func(h hierarchy) bool {
 		_, err := fs.Stat(root, path.Join(h.mount, "memory.max")) // the true root has no such file
 		return err == nil
 	})
@@ -45,7 +45,7 @@ func limitMayBeHidden(root fs.FS) bool {
 // kernel throttles a process beyond it. Libraries such as automemlimit do not read it.
 func tightestGroup(root fs.FS) (lowest int64, group string) {
 	lowest = math.MaxInt64
-	for _, h := range memoryHierarchies(root) {
+	for _, h := range hierarchiesOf(root, "memory") {
 		for dir := h.own; ; dir = path.Dir(dir) {
 			for _, name := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} {
 				if b, err := fs.ReadFile(root, path.Join(dir, name)); err == nil {
@@ -72,15 +72,15 @@ func tightestGroup(root fs.FS) (lowest int64, group string) {
 	return lowest, group
 }
 
-// hierarchy is a tree of cgroups that limits memory: its mount point, and the cgroup of this
+// hierarchy is a tree of cgroups: its mount point, and the cgroup of this
 // process.
 type hierarchy struct {
 	mount, own string
 	version1   bool
 }
 
-// memoryHierarchies reads them from /proc.
-func memoryHierarchies(root fs.FS) (all []hierarchy) {
+// hierarchiesOf reads those that may have a controller from /proc.
+func hierarchiesOf(root fs.FS, wanted string) (all []hierarchy) {
 	groups := map[string]string{} // path of the process's cgroup, by controller; version 2 has none
 	b, _ := fs.ReadFile(root, "proc/self/cgroup")
 	for line := range strings.Lines(string(b)) {
@@ -100,8 +100,8 @@ func memoryHierarchies(root fs.FS) (all []hierarchy) {
 		controller := ""
 		switch {
 		case what[0] == "cgroup2":
-		case what[0] == "cgroup" && slices.Contains(strings.Split(what[2], ","), "memory"):
-			controller = "memory"
+		case what[0] == "cgroup" && slices.Contains(strings.Split(what[2], ","), wanted):
+			controller = wanted
 		default:
 			continue
 		}

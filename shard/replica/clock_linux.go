@@ -12,8 +12,8 @@ import (
 // bypasses the scheduler of Go, which would cost more than the call itself.
 func bootTime() int64 { return readClock(unix.CLOCK_BOOTTIME) }
 
-// processorTime returns the processor time that the process has used.
-func processorTime() wire.Duration { return wire.Duration(readClock(unix.CLOCK_PROCESS_CPUTIME_ID)) }
+// ProcessorTime returns the processor time that the process has used.
+func ProcessorTime() wire.Duration { return wire.Duration(readClock(unix.CLOCK_PROCESS_CPUTIME_ID)) }
 
 func readClock(id uintptr) int64 {
 	var ts unix.Timespec

@@ -12,8 +12,8 @@ import (
 // while the machine is suspended, or there is none.
 func bootTime() int64 { return readClock(unix.CLOCK_MONOTONIC) }
 
-// processorTime returns the processor time that the process has used.
-func processorTime() wire.Duration { return wire.Duration(readClock(unix.CLOCK_PROCESS_CPUTIME_ID)) }
+// ProcessorTime returns the processor time that the process has used.
+func ProcessorTime() wire.Duration { return wire.Duration(readClock(unix.CLOCK_PROCESS_CPUTIME_ID)) }
 
 func readClock(id int32) int64 {
 	var ts unix.Timespec

@@ -30,8 +30,6 @@ type LoopsConfig struct {
 	// Appended, if set, is called before a loop sends its frames. It lets the node log write the
 	// records of all replicas of the loop at once.
 	Appended func()
-	// Changed, if set, is called with the number of common loops after a split or a merge.
-	Changed func(loops int)
 }
 
 // Loops drives the replicas of a node with as few goroutines as their load needs. Replicas in one
@@ -134,13 +132,6 @@ func (all *Loops) retire(l *loop) *loop {
 // regroup is called by a loop at the end of a period, between two iterations. It moves the loop's
 // tasks to other loops as their load requires.
 func (all *Loops) regroup(l *loop, blocked bool) {
-	if loops := all.move(l, blocked); loops > 0 && all.cfg.Changed != nil {
-		all.cfg.Changed(loops)
-	}
-}
-
-// move is regroup under the lock. After a split or a merge it returns the number of common loops.
-func (all *Loops) move(l *loop, blocked bool) (loops int) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	i, share := all.index(l), l.busy.share
@@ -154,7 +145,6 @@ func (all *Loops) move(l *loop, blocked bool) (loops int) {
 	case other != nil && share+other.share < mergeBelow:
 		other.take(l, share)
 		all.common = slices.Delete(all.common, i, i+1)
-		return len(all.common)
 	case share > fullAbove && len(l.tasks) > 1 && all.cfg.HasIdleCore != nil && all.cfg.HasIdleCore():
 		half := lighterHalf(l.tasks)
 		l.release(half...)
@@ -162,11 +152,9 @@ func (all *Loops) move(l *loop, blocked bool) (loops int) {
 		all.common[i].share = share // until both have been measured, neither merges
 		all.common = append(all.common, commonLoop{next, share})
 		go next.run()
-		return len(all.common)
 	default:
 		all.common[i].share = share
 	}
-	return 0
 }
 
 // leastBusy returns the common loop with the least share, or nil if there is none but l.
@@ -218,7 +206,7 @@ var processStart = time.Now()
 func (all *Loops) processorTime() wire.Duration {
 	c := &all.processor
 	if now := int64(time.Since(processStart)); now >= c.until.Load() {
-		c.used.Store(int64(processorTime()))
+		c.used.Store(int64(ProcessorTime()))
 		c.until.Store(now + int64(times.TickEvery/2))
 	}
 	return wire.Duration(c.used.Load())

@@ -72,6 +72,9 @@ type Config struct {
 	// leases. It must be the same on all nodes. Only the length of leases may differ, while an
 	// operator changes it node by node.
 	Timing paxos.Timing
+	// PlacesFirstLeaders gives shards with the same members the same leader after the bootstrap.
+	// Otherwise the first member of each leads.
+	PlacesFirstLeaders bool
 	// Limits are the limits of the shards' logs. The zero value means the defaults. If only
 	// BatchBytes is 0, an entry fills one datagram, or with [Sync] one GSO batch. KeepBytes is
 	// lowered if the logs of all replicas would need too much memory together.

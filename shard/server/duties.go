@@ -32,8 +32,9 @@ const (
 // keeper starts and deletes the replicas of a running node, as [metadata.Host] says, and keeps
 // them informed. It is one goroutine.
 type keeper struct {
-	n    *Node
-	host metadata.Host
+	n          *Node
+	host       metadata.Host
+	leadership hosting.Leadership
 	// failed has the shards whose last duty has failed. Their replicas do not run.
 	failed map[topology.ID]failure
 	// loading has the results to come of the replicas that the keeper has begun to load.
@@ -55,8 +56,9 @@ type failure struct {
 // keepReplicas does the duties of the node until it stops.
 func (n *Node) keepReplicas(run context.Context) {
 	k := keeper{
-		n: n, host: metadata.Host{Name: n.cfg.Name}, discardedAt: time.Now(), repairs: repairs{},
-		failed: map[topology.ID]failure{}, loading: map[topology.ID]<-chan error{},
+		n: n, host: metadata.Host{Name: n.cfg.Name, PlacesFirstLeaders: n.cfg.PlacesFirstLeaders}, discardedAt: time.Now(), repairs: repairs{},
+		leadership: hosting.Leadership{Name: n.cfg.Name, Processor: &n.processor},
+		failed:     map[topology.ID]failure{}, loading: map[topology.ID]<-chan error{},
 	}
 	for run.Err() == nil {
 		v := n.view()
@@ -72,8 +74,11 @@ func (n *Node) keepReplicas(run context.Context) {
 			k.failed[id] = failure{action: metadata.Run}
 		}
 		now := n.cfg.Clock.Now().Now
-		held := k.addFailed(k.tellAll(run, now, v))
-		duties := k.host.Duties(now, &v.Metadata, held)
+		held, led := k.tellAll(run, v)
+		duties := k.host.Duties(now, &v.Metadata, k.addFailed(held))
+		for _, m := range k.leadership.Decide(now, &k.host, &v.Metadata, led) {
+			n.status.handovers.add(n.cfg.Log, m)
+		}
 		k.forgetFailures(duties)
 		done := false
 		for _, duty := range duties {
@@ -83,7 +88,7 @@ func (n *Node) keepReplicas(run context.Context) {
 		pause := dutiesEvery
 		if done {
 			continue
-		} else if k.host.Busy(now) || repairing {
+		} else if k.host.Busy(now) || k.leadership.Busy() || repairing {
 			pause = busyEvery
 		}
 		select {
@@ -120,26 +125,32 @@ func (k *keeper) sweep() {
 	}
 }
 
-// tellAll brings the replicas up to date, and describes them. One that hangs does not delay the
-// others for long.
-func (k *keeper) tellAll(run context.Context, now wire.Time, v *gossip.View) []metadata.Held {
+// tellAll brings the replicas up to date, and describes them and the shards that they lead. One
+// that hangs does not delay the others for long.
+func (k *keeper) tellAll(run context.Context, v *gossip.View) ([]metadata.Held, []*hosting.Led) {
 	ctx, cancel := context.WithTimeout(run, dutiesEvery)
 	defer cancel()
 	n := k.n
 	all, limits, history := n.hosted.all(), n.limits(), n.historyBytes()
-	held := make([]metadata.Held, len(all))
+	held, led := make([]metadata.Held, len(all)), make([]*hosting.Led, len(all))
+	type answer struct {
+		held metadata.Held
+		led  *hosting.Led
+	}
 	var wg sync.WaitGroup
 	for i, s := range all {
 		news := n.entries.news(v, s.Shard)
+		k.leadership.Inform(&news)
 		news.Urgent = k.repairs[s.Shard].successor != ""
-		news.Leader = cmp.Or(k.repairs[s.Shard].successor, k.host.Leader(now, &v.Metadata, news.Shard))
+		news.Leader = cmp.Or(k.repairs[s.Shard].successor, news.Leader)
 		wg.Go(func() {
-			held[i], _ = ask(ctx, s, func(r *replica.Replica) metadata.Held {
+			a, _ := ask(ctx, s, func(r *replica.Replica) answer {
 				engineOf(r).SetLimits(limits.KeepBytes, limits.PinBytes, history)
 				engineOf(r).SetCompactions(n.memory.Compactions())
 				s.store.measure(engineOf(r))
-				return hosting.Tell(r, &news)
+				return answer{hosting.Tell(r, &news), hosting.LedBy(r, news.Shard, s.task.Load().Busy().Share)}
 			})
+			held[i], led[i] = a.held, a.led
 			held[i].Shard = news.Shard // also without an answer
 			if s.copies.Store(held[i].Copies); held[i].Copies {
 				wait.Wake(n.journals.due) // a learner is ready when it has a checkpoint
@@ -148,7 +159,7 @@ func (k *keeper) tellAll(run context.Context, now wire.Time, v *gossip.View) []m
 	}
 	wg.Wait()
 	n.memory.SetStores(sumOfStores(all))
-	return held
+	return held, slices.DeleteFunc(led, func(s *hosting.Led) bool { return s == nil })
 }
 
 // addFailed adds what failed duties have left on the disk.

@@ -37,11 +37,12 @@ type Node struct {
 	// packetBytes is [Config.DatagramBytes] before it gets its default.
 	packetBytes int
 	// proofKey is for the proofs of clients' addresses.
-	proofKey wire.Key
-	secrets  *seal.Keys // for the base port; nil without keys
-	hosted   hostedSet
-	loops    *replica.Loops
-	disks    sync.Map // the replica.Disk of each shard, by its ID
+	proofKey  wire.Key
+	secrets   *seal.Keys // for the base port; nil without keys
+	hosted    hostedSet
+	loops     *replica.Loops
+	processor hosting.Processor
+	disks     sync.Map // the replica.Disk of each shard, by its ID
 	// memory records how much memory the node's data takes.
 	memory  *process.Memory
 	machine machineShare
@@ -78,7 +79,7 @@ func newNode(cfg Config, data *dataDir) *Node {
 	n := &Node{cfg: cfg, data: data, memory: process.NewMemory(0, 0), audit: audit.New(cfg.Log), loaded: make(chan struct{}),
 		proofKey: proofKey(cfg.Keys), secrets: seal.ForNode(cfg.Keys, cfg.Encryption), startedAt: time.Now(), packetBytes: cfg.DatagramBytes}
 	n.fastCommits.Store(cfg.FastCommits)
-	n.loops = replica.NewLoops(replica.LoopsConfig{Clock: cfg.Clock, Election: cfg.Timing.Election, Appended: n.journals.write})
+	n.loops = replica.NewLoops(replica.LoopsConfig{Clock: cfg.Clock, Election: cfg.Timing.Election, HasIdleCore: n.processor.HasIdleCore, Appended: n.journals.write})
 	n.entries.init(&n.cfg, data, &n.problems)
 	n.blocked = blockedPorts{problems: &n.problems, of: map[string]map[wire.Addr]error{}}
 	n.offloads = offloads{cfg: &n.cfg, problems: &n.problems, wg: &n.wg}
@@ -86,7 +87,7 @@ func newNode(cfg Config, data *dataDir) *Node {
 		loads: process.NewLoads(n.memory, cfg.OwnProcess), due: make(chan struct{}, 1), turns: checkpointTurns(), space: &n.space}
 	n.space = diskSpace{dir: cfg.DataDir, hosted: &n.hosted, due: n.journals.due, outdated: make(chan struct{}, 1)}
 	n.files = fileWatch{cfg: &n.cfg, data: data, hosted: &n.hosted, log: &n.journals.log, problems: &n.problems, asked: make(chan chan bool)}
-	n.status = reporter{cfg: &n.cfg, hosted: &n.hosted, memory: n.memory, space: &n.space, audit: n.audit, started: make(chan struct{}), outdated: make(chan struct{}, 1)}
+	n.status = reporter{cfg: &n.cfg, loops: n.loops, hosted: &n.hosted, memory: n.memory, space: &n.space, audit: n.audit, started: make(chan struct{}), outdated: make(chan struct{}, 1)}
 	n.status.provisional.Store(cfg.Provisional)
 	n.status.summary.Store(&summary{at: time.Now(), Node: status.Node{Name: cfg.Name, Starting: true}})
 	return n
@@ -166,6 +167,7 @@ func (n *Node) startServices(run context.Context) {
 	}
 	n.goWithDisk(run, n.files.watch)
 	n.wg.Go(func() { n.watchMemory(run) })
+	n.wg.Go(func() { watchProcessor(run, &n.processor, n.entries.renewed) })
 }
 
 // begin starts what can be started at once. If the node does not know its own address yet, the rest

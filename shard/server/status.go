@@ -40,6 +40,7 @@ const watchEvery = 500 * time.Millisecond
 type reporter struct {
 	cfg    *Config
 	hosted *hostedSet
+	loops  *replica.Loops
 	memory *process.Memory
 	space  *diskSpace
 	audit  *audit.Log
@@ -52,6 +53,7 @@ type reporter struct {
 
 	summary      atomic.Pointer[summary] // the latest status for clients
 	disk         diskFacts
+	handovers    handovers
 	clearClients recentClients // they would fail with encryption: required
 }
 

@@ -40,7 +40,7 @@ func (r *reporter) describe(v *gossip.View, state *health.Node, problems []admin
 	out := admin.NodeStatus{
 		Node: name, Cluster: v.Topology.Cluster, Zone: self.Zone, Durability: state.Durability, Offload: state.Offload,
 		Problems: problems, Normal: admin.Ready(problems), Replicas: []admin.ReplicaStatus{},
-		DiskFree: r.disk.free(), DiskReserve: r.space.current().reserve,
+		Loops: r.loops.Count(), DiskFree: r.disk.free(), DiskReserve: r.space.current().reserve,
 		Memory: admin.MemoryStatus{Limit: r.memory.Plan().Limit, Data: r.memory.Taken(), DataLimit: r.memory.DataLimit()},
 		Access: admin.AccessStatus{Encryption: s.Encryption, ClearClients: s.ClearClients, ClearHosts: s.ClearHosts,
 			Logins: s.Logins, FailedLogins: s.FailedLogins, Denials: s.Denials},

@@ -67,6 +67,7 @@ func (r *reporter) publish(d *metadata.Metadata, state *health.Node, problems []
 	for _, other := range state.Peers {
 		s.Silences = append(s.Silences, status.Silence{Member: other.Name, For: wire.Duration(max(now.Sub(other.Heard), 0))})
 	}
+	s.Handovers = r.handovers.describe(r.cfg.Clock.Now().Now)
 	r.summarizeChange(&s.Node, d, state)
 	r.summarizeSlots(&s.Node, d)
 	r.summary.Store(s)

@@ -62,6 +62,16 @@ type Node struct {
 	BusyKeys []BusyKey
 	// EncryptionState is [Final] or [Provisional].
 	EncryptionState string
+	// Handovers are the shards that the node has lately given away for its load, the newest first.
+	Handovers []Handover
+}
+
+// Handover is a transfer of leadership to another node.
+type Handover struct {
+	Shard uint32
+	To    string
+	Why   string
+	Ago   wire.Duration
 }
 
 // The values of [Node.EncryptionState].

@@ -10,6 +10,9 @@ const (
 	// spreadTime is for how long a shard that has got the members of a plan moves its leader to the
 	// place that [Metadata.Leaders] names. Later a leader stays where an election has put it.
 	spreadTime = 10 * wire.Second
+	// firstSpreadTime is the same for a shard of a new cluster, from when it serves. It is shorter,
+	// because a busy node gives no shard away in this time.
+	firstSpreadTime = 3 * wire.Second
 	// copyPatience is for how long a learner without a source keeps the next one waiting.
 	copyPatience = 3 * wire.Second
 )
@@ -50,15 +53,17 @@ type Duty struct {
 // Host decides which replicas one node runs. Each process of the node has a new one.
 type Host struct {
 	Name string
+	// PlacesFirstLeaders: the operator has named no leaders, so the bootstrap counts as a plan.
+	PlacesFirstLeaders bool
 
 	// copying is, by shard, until when its learner keeps others waiting unless it is ready.
 	copying []wire.Time
 	// failing is, by shard, whether its learner was to start, and has not been seen since.
 	failing []bool
-	// plan is the one that leaders and spread are about. The zero plan never moves a leader.
+	// plan is the one that leaders and spread are about.
 	plan    [2]uint64
-	leaders []string   // computed when needed
-	wanted  [][]string // by shard, the members for which leaders holds
+	leaders map[wire.Level][]string // computed when needed
+	wanted  [][]string              // by shard, the members for which leaders holds
 	spread  []spreading
 }
 
@@ -114,39 +119,46 @@ func (h *Host) followPlan(now wire.Time, d *Metadata) {
 	h.copying, h.failing = extend(h.copying, len(d.Shards)), extend(h.failing, len(d.Shards))
 	if plan := [2]uint64{d.Plan.Counter, d.Plan.ID}; plan != h.plan || h.spread == nil {
 		over := d.Plan.Counter == 0 || h.spread == nil && !d.Changing()
+		if d.Plan.Counter == 0 && h.spread == nil && h.PlacesFirstLeaders {
+			over = d.Served()
+		}
 		h.plan, h.spread = plan, slices.Repeat([]spreading{{begun: over}}, len(d.Shards))
 	}
 	h.spread = extend(h.spread, len(d.Shards))
 	for g, s := range d.Shards {
-		if !h.spread[g].begun && SameMembers(s.Members, d.Wanted(s.ID)) {
+		switch {
+		case h.spread[g].begun:
+		case d.Plan.Counter == 0 && s.Served:
+			h.spread[g] = spreading{true, now.Add(firstSpreadTime)}
+		case d.Plan.Counter > 0 && SameMembers(s.Members, d.Wanted(s.ID)):
 			h.spread[g] = spreading{true, now.Add(spreadTime)}
 		}
 	}
 	// After a cancel the wanted members follow the steps that still end. Nodes that kept leaders
 	// from different moments would transfer a shard's leadership back and forth.
 	if wanted := d.finalMembers(); !slices.EqualFunc(wanted, h.wanted, slices.Equal) {
-		h.wanted, h.leaders = wanted, nil
+		h.wanted, h.leaders = wanted, map[wire.Level][]string{}
 	}
 }
 
 // extend appends zero values until a list has n.
 func extend[T any](list []T, n int) []T { return append(list, make([]T, max(0, n-len(list)))...) }
 
-// Leader returns the member that is to lead a shard now, or nothing for any. Until the shard has
-// its wanted members the leader stays, because learners copy from it.
-func (h *Host) Leader(now wire.Time, d *Metadata, id wire.ShardID) string {
+// Leader returns the member that is to lead a shard at a feature level now, or nothing for any.
+// Until the shard has its wanted members the leader stays, because learners copy from it.
+func (h *Host) Leader(now wire.Time, d *Metadata, id wire.ShardID, level wire.Level) string {
 	if int64(id) >= int64(len(h.spread)) || h.plan != [2]uint64{d.Plan.Counter, d.Plan.ID} || now >= h.spread[id].until {
 		return ""
 	}
-	if h.leaders == nil {
-		h.leaders = d.Leaders()
+	if h.leaders[level] == nil {
+		h.leaders[level] = d.Leaders(level)
 	}
-	return h.leaders[id]
+	return h.leaders[level][id]
 }
 
 // Busy reports whether members change or leaders move, so that duties arise without a new entry.
 func (h *Host) Busy(now wire.Time) bool {
-	return slices.ContainsFunc(h.spread, func(s spreading) bool { return !s.begun || now < s.until })
+	return h.plan[0] > 0 && slices.ContainsFunc(h.spread, func(s spreading) bool { return !s.begun || now < s.until })
 }
 
 // Changing reports whether a shard lacks the members of the plan.

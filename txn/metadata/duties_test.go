@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/wire"
 )
 
@@ -72,8 +73,8 @@ func TestLeadersMoveOnlyAfterAChange(t *testing.T) {
 	h, now := Host{Name: "a"}, wire.Time(1)
 	check := func(when string, d *Metadata, leader string, busy bool) {
 		t.Helper()
-		if h.Duties(now, d, nil); h.Leader(now, d, 1) != leader || h.Busy(now) != busy {
-			t.Errorf("%s: the leader is %q, and busy is %v", when, h.Leader(now, d, 1), h.Busy(now))
+		if h.Duties(now, d, nil); h.Leader(now, d, 1, feature.Oldest) != leader || h.Busy(now) != busy {
+			t.Errorf("%s: the leader is %q, and busy is %v", when, h.Leader(now, d, 1, feature.Oldest), h.Busy(now))
 		}
 	}
 	check("without a plan", planned(2, "a", ""), "", false)
@@ -93,8 +94,8 @@ func TestNodesAgreeOnLeadersWhenAStepEndsAfterACancel(t *testing.T) {
 	h.Duties(now, planned(2, "abc", ""), nil)
 	for _, d := range []*Metadata{before, after} {
 		h.Duties(now, d, nil)
-		for g, want := range d.Leaders() {
-			if got := h.Leader(now, d, wire.ShardID(g)); got != want {
+		for g, want := range d.Leaders(feature.Oldest) {
+			if got := h.Leader(now, d, wire.ShardID(g), feature.Oldest); got != want {
 				t.Errorf("members %v: shard %d is to be led by %q, and other nodes say %q", d.Shards[g].Members, g, got, want)
 			}
 		}
@@ -134,7 +135,7 @@ func TestNoLeadersAreSpreadMoreEvenly(t *testing.T) {
 			}
 			return slices.Min(costs)
 		}
-		got := d.Leaders()
+		got := d.Leaders(feature.Oldest)
 		if cost(got) != least(nil) || slices.ContainsFunc(d.Shards, func(s Shard) bool { return !slices.Contains(s.Members, got[s.ID]) }) {
 			t.Fatalf("%v lead %v", got, d.Shards)
 		}

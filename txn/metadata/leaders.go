@@ -1,16 +1,43 @@
 package metadata
 
-import "slices"
+import (
+	"slices"
 
-// Leaders returns, by shard, the wanted member that is to lead it. No other choice spreads the
-// leaders more evenly. The result depends only on the wanted members, so that all nodes agree on
-// it. Where it can, a shard gets the first of its list. It includes the shards that the plan has
-// yet to add. Those that do not stay get no name.
-func (d *Metadata) Leaders() []string {
+	"github.com/anodekv/anode/internal/feature"
+	"github.com/anodekv/anode/internal/wire"
+)
+
+// Groups returns, by shard, the first shard of its group. From [feature.Shared] on, the shards with
+// the same wanted members are a group, because they share datagrams if one node leads them. Below
+// that level each shard is one.
+func (d *Metadata) Groups(level wire.Level) []int {
+	members := d.finalMembers()
+	first := make([]int, len(members))
+	for g := range members {
+		first[g] = g
+		if level >= feature.Shared {
+			first[g] = slices.IndexFunc(members, func(other []string) bool { return SameMembers(other, members[g]) })
+		}
+	}
+	return first
+}
+
+// Leaders returns, by shard, the wanted member that is to lead it at a feature level. A group has
+// one leader, and no other choice spreads the groups more evenly. The result depends only on the
+// wanted members, so that all nodes agree on it. Where it can, a group gets the first member of its
+// first shard. It includes the shards that the plan has yet to add. Those that do not stay get no
+// name.
+func (d *Metadata) Leaders(level wire.Level) []string {
 	l := leadership{members: d.finalMembers(), led: map[string][]int{}}
 	l.leaders = make([]string, len(l.members))
-	for g := range l.members {
-		l.add(g)
+	groups := d.Groups(level)
+	for g, first := range groups {
+		if first == g {
+			l.add(g)
+		}
+	}
+	for g, first := range groups {
+		l.leaders[g] = l.leaders[first]
 	}
 	return l.leaders
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn/topology"
 )
@@ -50,7 +51,7 @@ func (d *Metadata) NextPlan(w Wish) (Plan, error) {
 		return Plan{}, err
 	}
 	// The first member of a new shard leads it, so no leader has to move while slots arrive.
-	for g, leader := range next.Leaders() {
+	for g, leader := range next.Leaders(feature.Newest) {
 		if members := next.Plan.Members[g]; g >= len(d.Shards) && leader != "" {
 			first := slices.Index(members, leader)
 			next.Plan.Members[g] = slices.Concat(members[first:], members[:first])

@@ -123,7 +123,8 @@ func TestNewShardsAreSpread(t *testing.T) {
 			t.Errorf("%v are not in three zones", members)
 		}
 	}
-	if len(first) != 6 || !SameMembers(d.Wanted(0), d.Shards[0].Members) {
+	if len(first) != 2 || // each of the two groups has one leader
+		!SameMembers(d.Wanted(0), d.Shards[0].Members) {
 		t.Errorf("the members are %v", d.Plan.Members)
 	}
 	d = bootstrappedOn(3, 1, 1)
@@ -173,7 +174,7 @@ func TestDutiesFollowShards(t *testing.T) {
 	d, h := bootstrappedOn(3, 1, 3), Host{Name: "a"}
 	check := func(want []Duty, held ...Held) {
 		t.Helper()
-		h.Leader(1, d, 1)
+		h.Leader(1, d, 1, 0)
 		if got := h.Duties(1, d, append(held, Held{Ready: true})); !slices.Equal(got, want) {
 			t.Errorf("the duties are %v, want %v", got, want)
 		}

@@ -165,6 +165,7 @@ func (f *File) server(found *findings) (server.Config, error) {
 		MemoryLimit:  int64(f.MemoryLimit), StopWait: f.StopWait, FeatureLevel: wire.Level(f.FeatureLevel), Admin: f.admin(),
 		BPFDir: string(f.BPFDir), NativeXDP: f.NativeXDP, FastCommits: f.Commit == admin.CommitTapir,
 		Zone: f.Zone, BootstrapWait: bootstrapWait, Encryption: f.Encryption, Provisional: f.provisional,
+		PlacesFirstLeaders: len(f.Placement) == 0,
 	}
 	c.Address, c.Join = f.addresses(&m)
 	c.Timing.Heartbeat, c.Timing.Election = wire.Duration(f.Heartbeat), wire.Duration(f.Election)

@@ -205,7 +205,7 @@ func TestProposals(t *testing.T) {
 		"fewer replicas":               {newWorld("abcde", "abcde"), replicas(3), "note: shard 0 will survive only 1 failure"},
 		"three zones":                  {newWorld("abcd", "abc").zones("xxyz"), replicas(0), "+d -"},
 		"two zones":                    {newWorld("abc", "abc").zones("xxy"), replicas(0), "note: the loss of zone x would stop shard 0"},
-		"one node leads all":           {newWorld("abc", "abc", "abc", "abc"), replicas(0), "plan: spread the leaders over the nodes"},
+		"one node leads all":           {newWorld("abc", "abc", "abc", "abc"), replicas(0), "plan: place the leaders anew"},
 		"all is even":                  {newWorld("abc", "abc", "bca", "cab"), replicas(0), "no replica has to move"},
 		"a drained node is left":       {newWorld("abcd", "abc", "bca").after(request(Drain, "d")), replicas(0), "note: d is drained, and gets no replicas | no replica has to move"},
 		"a repeated command":           {newWorld("abcde", "a", "a").after(replicas(5)).step(0), replicas(5), "under way: change the members of 2 shards, copy 6 replicas"},

@@ -46,7 +46,7 @@ type Progress struct {
 
 	// Complete: all shards have the wanted members, and all of these that answer take part.
 	Complete bool `json:"-"`
-	// Settled: the leaders are spread over the nodes, and no node has a replica that it does not
+	// Settled: the leaders are in their places, and no node has a replica that it does not
 	// need.
 	Settled bool `json:"-"`
 }
@@ -153,7 +153,7 @@ func (s State) changed(g wire.ShardID) bool {
 }
 
 func (s State) settled() bool {
-	return s.leadersSpread() && !slices.ContainsFunc(s.Cluster.Nodes, func(n overview.Node) bool {
+	return s.leadersPlaced() && !slices.ContainsFunc(s.Cluster.Nodes, func(n overview.Node) bool {
 		r := n.Report()
 		return r.Err == nil && (len(r.Learners) > 0 || len(r.Replicas) > n.Replicas || r.Plan < s.Metadata.Plan.Counter)
 	})

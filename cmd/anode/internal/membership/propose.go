@@ -285,8 +285,8 @@ func (p *Proposal) describe(s State) {
 			p.Loads = append(p.Loads, l)
 		}
 	}
-	if p.Action == Rebalance && len(p.Moves) == 0 && p.Resharding == nil && !s.leadersSpread() {
-		p.Spreads, p.New = true, true // each new plan spreads the leaders
+	if p.Action == Rebalance && len(p.Moves) == 0 && p.Resharding == nil && !s.leadersPlaced() {
+		p.Spreads, p.New = true, true // each new plan places the leaders
 	}
 	if p.Action != Cancel && p.Action != Undrain {
 		p.note(s, next)
@@ -335,7 +335,7 @@ func (p *Proposal) note(s State, next *metadata.Metadata) {
 			p.Notes = append(p.Notes, name+" is sick, and gets no leaders: 'anode status' says why")
 		}
 	}
-	for g, name := range s.Metadata.Leaders() {
+	for g, name := range s.Metadata.Leaders(s.level()) {
 		if id := wire.ShardID(g); name != "" && s.far(id, name) {
 			p.Notes = append(p.Notes, fmt.Sprintf("shard %d keeps its leader %s: %s is far from the other members, and no nearer to most of its clients",
 				g, s.seen(id).Leader, name))

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/anodekv/anode/cmd/anode/internal/overview"
+	"github.com/anodekv/anode/internal/feature"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/shard/admin"
 	"github.com/anodekv/anode/txn/metadata"
@@ -71,25 +72,45 @@ func (s State) far(g wire.ShardID, name string) bool {
 	return report != nil && slices.Contains(report.Far, name)
 }
 
-// leadersSpread reports whether no node leads more shards than it has to, or whether that cannot be
-// changed now. Only the shards that stay count.
-func (s State) leadersSpread() bool {
-	best, leads, most := map[string]int{}, map[string]int{}, 0
-	var members []string
-	for g, name := range s.Metadata.Leaders() {
-		if seen := s.seen(wire.ShardID(g)); name != "" {
-			if s.degraded(name) || s.far(wire.ShardID(g), name) {
-				name = seen.Leader
-			}
-			best[name]++
-			leads[seen.Leader]++
-			most, members = max(most, best[name]), append(members, except(seen.Members(), members)...)
+// level returns the lowest feature level of the shards that report one.
+func (s State) level() wire.Level {
+	lowest := feature.Newest
+	for i := range s.Cluster.Shards {
+		if r := s.Cluster.Shards[i].Report(); r != nil {
+			lowest = min(lowest, wire.Level(r.Level))
 		}
+	}
+	return lowest
+}
+
+// leadersPlaced reports whether each group of shards has one leader, and no node leads more groups
+// than it has to, or whether that cannot be changed now. See [metadata.Metadata.Leaders] for the
+// groups. Only the shards that stay count.
+func (s State) leadersPlaced() bool {
+	best, leads, most, divided := map[string]int{}, map[string]int{}, 0, false
+	var members []string
+	groups := s.Metadata.Groups(s.level())
+	for g, name := range s.Metadata.Leaders(s.level()) {
+		if name == "" {
+			continue
+		}
+		seen := s.seen(wire.ShardID(g))
+		passedOver := s.degraded(name) || s.far(wire.ShardID(g), name)
+		if groups[g] != g {
+			divided = divided || !passedOver && seen.Leader != s.seen(wire.ShardID(groups[g])).Leader
+			continue
+		}
+		if passedOver {
+			name = seen.Leader
+		}
+		best[name]++
+		leads[seen.Leader]++
+		most, members = max(most, best[name]), append(members, except(seen.Members(), members)...)
 	}
 	fewest := most
 	for _, name := range members {
 		fewest = min(fewest, best[name])
 	}
 	return slices.ContainsFunc(s.Cluster.Shards, func(g overview.Shard) bool { return !g.Whole() }) ||
-		!slices.ContainsFunc(members, func(name string) bool { return leads[name] > most || leads[name] < fewest })
+		!divided && !slices.ContainsFunc(members, func(name string) bool { return leads[name] > most || leads[name] < fewest })
 }

@@ -77,7 +77,7 @@ func (p *Proposal) summary() string {
 	case p.Action == Cancel:
 		all = append(all, "end the change; shards keep their present members and slots, and a step that is decided still ends")
 	case p.Spreads:
-		all = append(all, "spread the leaders over the nodes")
+		all = append(all, "place the leaders anew")
 	case len(all) == 0:
 		all = append(all, "end the change that is under way")
 	}

@@ -142,6 +142,9 @@ func (c *Cluster) Lines(paint Paint, width int) (lines []string) {
 	for _, text := range append(c.Changes(), c.Moves()...) {
 		add("", "change:", text)
 	}
+	for _, h := range c.Handovers {
+		add("", "leaders:", h.String())
+	}
 	for _, text := range c.zoneLines() {
 		add("", "zones:", text)
 	}

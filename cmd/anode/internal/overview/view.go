@@ -47,6 +47,8 @@ type Cluster struct {
 	UsersDiffer bool `json:"users_differ,omitempty"`
 	// SlotsAwaited counts the hash slots that have yet to move.
 	SlotsAwaited int `json:"slots_awaited,omitempty"`
+	// Handovers are the recent changes of leader that the load has caused.
+	Handovers []Handover `json:"handovers,omitempty"`
 	// Load is set only for `anode top`.
 	Load *Load `json:"load,omitempty"`
 }
@@ -158,6 +160,7 @@ func New(s *client.ClusterStatus) *Cluster {
 		}
 	}
 	c.place(c.latest())
+	c.Handovers = c.handovers()
 	c.share(c.latest())
 	c.OK = !slices.ContainsFunc(c.Shards, func(s Shard) bool { return (!s.Serves() || s.Full || s.Restoring) && !s.forms() })
 	for i := range c.Nodes {
