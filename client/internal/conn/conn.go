@@ -102,7 +102,7 @@ func Start(d *Discovery) *Conn {
 		in: make([]transport.Datagram, RecvBatch), resume: make(chan struct{}, 1), receiver: wait.NewMutex(),
 		idle: times.IdleSleep, shutdown: shutdown{wait: cfg.CloseWait}, stopped: make(chan struct{}),
 		follower: newFollower(d), probe: probe{nonce: d.Nonce}, base: d.Base,
-		needs: needs{readers: map[need]readers{}}, sharing: sharing{carriers: transport.NewCarriers(times.CarrierPatience)},
+		needs: needs{readers: map[need]readers{}}, sharing: newSharing(),
 	}
 	cachedBytes := func() int { return c.follower.cachedBytes(c.socket) }
 	c.coord = newCoordinator(d, &c.follower.known, c.proposalKeys, cachedBytes, c)

@@ -6,6 +6,7 @@ import (
 	"github.com/anodekv/anode/internal/transport"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn/coordinator"
+	"github.com/anodekv/anode/txn/coordinator/times"
 )
 
 // maxSharedBody is the size of the largest request that gains from sharing a GSO batch.
@@ -16,7 +17,13 @@ const maxSharedBody = transport.MaxPackedFrame / 2
 // turning protects it.
 type sharing struct {
 	carriers *transport.Carriers
-	nodes    []nodeRequests // of this iteration
+	// sharers are the nodes that have answered [wire.AsksToShare]. None goes back on that.
+	sharers map[wire.Addr]bool
+	nodes   []nodeRequests // of this iteration
+}
+
+func newSharing() sharing {
+	return sharing{carriers: transport.NewCarriers(times.CarrierPatience), sharers: map[wire.Addr]bool{}}
 }
 
 // nodeRequests describes the requests for one node.
@@ -63,6 +70,9 @@ func (s *sharing) route(now wire.Time, own wire.Addr, m *coordinator.Outgoing) (
 	if carrier, ok := s.carriers.Find(now, node, true); ok {
 		return transport.PortBeside(node, int(carrier)), 0, true
 	}
+	if s.sharers[node] {
+		return own, 0, false // the next answer makes a carrier
+	}
 	return own, wire.AsksToShare, false
 }
 
@@ -73,9 +83,13 @@ func (s *sharing) answered(own, from wire.Addr, f *wire.Frame) {
 	switch {
 	case from.Addr() != own.Addr():
 	case f.Kind == wire.KindConfirmed, f.Kind == wire.KindNoted, f.Kind == wire.KindCachedReply: // perhaps the kernel's
-	case f.Kind == wire.KindSharing && from == own:
-		s.carriers.Offer(node, f.Shard)
 	default:
+		if f.Kind == wire.KindSharing {
+			s.sharers[node] = true
+		}
+		if from == own && s.sharers[node] {
+			s.carriers.Offer(node, f.Shard)
+		}
 		s.carriers.Answered(node, wire.ShardID(from.Port()-node.Port()))
 	}
 }

@@ -6,14 +6,13 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anodekv/anode/internal/transport"
 	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/txn/coordinator"
 	"github.com/anodekv/anode/txn/coordinator/times"
 )
 
 func TestRequestsForSeveralShardsOfANodeShareAPort(t *testing.T) {
-	s, now := sharing{carriers: transport.NewCarriers(times.CarrierPatience)}, wire.Time(1)
+	s, now := newSharing(), wire.Time(1)
 	port := func(g wire.ShardID) wire.Addr {
 		return netip.AddrPortFrom(netip.MustParseAddr("10.0.0.1"), uint16(7001+g))
 	}
@@ -51,5 +50,7 @@ func TestRequestsForSeveralShardsOfANodeShareAPort(t *testing.T) {
 	now = now.Add(times.EarliestRetry)
 	answer(wire.KindCachedReply, 2, 2)
 	answer(wire.KindReadReply, 0, 0)
-	send("when only its kernel answers", wire.KindRead, two, "0 asks", "2 asks")
+	send("when only its kernel answers", wire.KindRead, two, "0", "2")
+	answer(wire.KindReadReply, 0, 0)
+	send("after the answer of another port", wire.KindRead, two, "0", "0")
 }
