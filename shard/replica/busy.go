@@ -56,10 +56,13 @@ type taskMeter struct {
 	blocked bool
 }
 
-// add counts a step.
-func (m *taskMeter) add(took time.Duration) {
-	m.worked += took
-	m.blocked = m.blocked || took > longStep
+// count counts a step. One in which the whole process has stood still, as under a quota, is no
+// fault of its replica.
+func (t *Task) count(took time.Duration) {
+	t.busy.worked += took
+	if took > longStep && time.Duration(t.loops.processorTime()-t.replica.processor.used) > longStep {
+		t.busy.blocked = true
+	}
 }
 
 // endPeriod gives the task its part of the loop's share. all is the time of all steps.

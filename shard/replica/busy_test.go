@@ -16,7 +16,8 @@ func TestOnlyLastingWorkMakesALoopLastinglyBusy(t *testing.T) {
 	}{{time.Second, 0.9, 0.01}, {5 * time.Minute, 0.9, 0.9}, {time.Second, 0.1, 0.88}, {5 * time.Minute, 0.1, 0.1}} {
 		for end := now + c.length; now < end; now += time.Millisecond {
 			took := time.Duration(c.share * float64(time.Millisecond))
-			if m.add(took); loop.add(now, now+took) {
+			m.worked += took
+			if loop.add(now, now+took) {
 				m.endPeriod(&loop, m.worked)
 			}
 		}

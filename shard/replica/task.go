@@ -205,7 +205,7 @@ func (t *Task) step(now Instant, out *Outboxes, a allowance) error {
 	// The process may have been paused in this step. Its replica would then claim to be in step,
 	// until the next one tells it the time.
 	took := time.Since(processStart) - began
-	t.busy.add(took)
+	t.count(took)
 	t.reportBusy(now.Now)
 	t.outdated = !t.outdated && took > longIteration
 	asked := t.outdated || t.answer()
