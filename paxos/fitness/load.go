@@ -13,16 +13,21 @@ type Load struct {
 	// Cores is what the node may use, and Used what it uses. Spare is what it could still get,
 	// which other processes of its machine can lower.
 	Cores, Used, Spare Millicores
-	// Leads is the number of shards that it leads.
-	Leads int
+	// Leads is the number of shards that it leads, and Leading the time that its loops give them.
+	Leads   int
+	Leading Millicores
 }
 
+// Saturated reports whether the node uses nearly all that it may.
+func (l Load) Saturated() bool { return l.Cores > 0 && 5*l.Used >= 4*l.Cores }
+
 func (l *Load) fields(c codec.Coder) []byte {
-	c.Struct(4)
+	c.Struct(5)
 	codec.Int(&c, &l.Cores)
 	codec.Int(&c, &l.Used)
 	codec.Int(&c, &l.Spare)
 	codec.Int(&c, &l.Leads)
+	codec.Int(&c, &l.Leading)
 	return c.End()
 }
 
@@ -44,7 +49,7 @@ func (m *Member) LinkFull() bool {
 // degraded, and its node spreads the leadership one shard at a time.
 func (j *judge) overloaded(m *meter, r wire.ReplicaID) bool {
 	own := j.reports[r].Load
-	if own.Cores == 0 || own.Used < own.Cores/5*4 {
+	if !own.Saturated() {
 		return false
 	}
 	for other := range m.Members {

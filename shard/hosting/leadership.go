@@ -89,7 +89,8 @@ type Leadership struct {
 	Name      string
 	Processor *Processor
 
-	leads int
+	leads   int
+	leading fitness.Millicores // the cost of those shards
 	// pending has the handovers that are under way.
 	pending map[wire.ShardID]Handover
 	// given has what the node has given to each other node while leaders are being placed. Their
@@ -102,9 +103,9 @@ type Leadership struct {
 
 // Load returns what the node's replicas report to their leaders.
 func (l *Leadership) Load() fitness.Load {
-	most, _ := l.Processor.bounds()
-	most.Leads = l.leads
-	return most
+	load := l.Processor.load()
+	load.Leads, load.Leading = l.leads, l.leading
+	return load
 }
 
 // Inform adds to the news for a replica who is to lead its shard, and the load of the node.
@@ -119,7 +120,10 @@ func (l *Leadership) Busy() bool { return len(l.pending) > 0 || l.awaitsLevel }
 // Decide takes the shards that the node leads now, and begins handovers. It returns those that have
 // succeeded since the last call. The host must have got its duties for the same metadata.
 func (l *Leadership) Decide(now wire.Time, h *metadata.Host, d *metadata.Metadata, led []*Led) (done []Handover) {
-	l.leads = len(led)
+	l.leads, l.leading = len(led), 0
+	for _, s := range led {
+		l.leading += s.Cost
+	}
 	before := l.pending
 	l.pending = map[wire.ShardID]Handover{}
 	for _, shard := range slices.Sorted(maps.Keys(before)) {
@@ -185,35 +189,41 @@ func (l *Leadership) takes(s *Led, m *Handover) bool {
 
 // spread gives away one shard if the node is too busy, and another node is not.
 func (l *Leadership) spread(now wire.Time, led []*Led) {
-	_, own := l.Processor.bounds()
+	own, short := l.Processor.shortage()
 	why := ShortOfCPU
-	// Nodes on one machine have the same spare time. Their measurements differ by less than this.
-	hasRoom := func(to fitness.Load) bool { return to.Spare > 2*own.Spare+max(own.Used/10, negligible) }
+	var hasRoom roomCheck
 	switch {
-	case isShort(own):
+	case short && own.Saturated():
+		// A follower takes all the time that it gets, by working in smaller batches. So a node of the
+		// same size also has room if it spends less on leading.
+		hasRoom = func(to fitness.Load, s *Led) bool {
+			return to.Spare > own.Spare || 10*(to.Used+to.Spare) >= 9*own.Used && to.Leading+s.Cost < l.leading
+		}
+	case short:
+		// Nodes on one machine have the same spare time. Their measurements differ by less than this.
+		hasRoom = func(to fitness.Load, _ *Led) bool { return to.Spare > 2*own.Spare+max(own.Used/10, negligible) }
 	case slices.ContainsFunc(led, func(s *Led) bool { return s.LinkFull }):
-		why, hasRoom = ShortOfNetwork, func(to fitness.Load) bool { return to.Cores > 0 && !isShort(to) }
+		why, hasRoom = ShortOfNetwork, func(to fitness.Load, _ *Led) bool { return to.Cores > 0 && !isShort(to) }
 	default:
 		return
 	}
 	// The busiest shard helps most. But it stays if it is most of the load, which would only move.
 	led = slices.SortedStableFunc(slices.Values(led), func(a, b *Led) int { return cmp.Compare(b.Cost, a.Cost) })
-	var all fitness.Millicores
 	for _, s := range led {
-		all += s.Cost
-	}
-	for _, s := range led {
-		if to := s.leastLeading(hasRoom); to != "" && s.Fit[to].Leads+1 < l.leads && (2*s.Cost <= all || s == led[len(led)-1]) {
+		if to := s.leastLeading(hasRoom); to != "" && s.Fit[to].Leads+1 < l.leads && 2*s.Cost <= l.leading {
 			l.pending[s.Shard], l.spreadAt = Handover{s.Shard, to, why, now}, now.Add(spreadEvery)
 			return
 		}
 	}
 }
 
+// roomCheck reports whether a node has room for a shard.
+type roomCheck func(fitness.Load, *Led) bool
+
 // leastLeading returns the fit member with room that leads the fewest shards, or nothing.
-func (s *Led) leastLeading(hasRoom func(fitness.Load) bool) (best string) {
+func (s *Led) leastLeading(hasRoom roomCheck) (best string) {
 	for _, name := range slices.Sorted(maps.Keys(s.Fit)) {
-		if l := s.Fit[name]; hasRoom(l) && (best == "" || l.Leads < s.Fit[best].Leads) {
+		if l := s.Fit[name]; hasRoom(l, s) && (best == "" || l.Leads < s.Fit[best].Leads) {
 			best = name
 		}
 	}

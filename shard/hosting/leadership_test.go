@@ -22,9 +22,11 @@ type cluster struct {
 	leaders []byte
 	costs   []fitness.Millicores
 	nodes   map[byte]*node
-	// oneMachine: the nodes share one core, and otherwise each has one.
+	// oneMachine: the nodes share the one core that others leave. Otherwise each has one.
 	oneMachine bool
-	moved      []Handover
+	// following is what each node takes besides.
+	following fitness.Millicores
+	moved     []Handover
 }
 
 type node struct {
@@ -67,8 +69,10 @@ func (c *cluster) measure() {
 		used[name], all = used[name]+c.costs[g], all+c.costs[g]
 	}
 	for name, n := range c.nodes {
+		used[name] += c.following
 		load := fitness.Load{Cores: 1000, Used: min(used[name], 1000), Spare: max(1000-used[name], 0)}
 		if c.oneMachine {
+			load.Cores = 2000
 			load.Spare = max(1000-all, 0) + 10*fitness.Millicores(name-'a') // measurements differ a little
 		}
 		n.Processor.Add(load)
@@ -154,13 +158,19 @@ var stories = map[string]func(){
 	"busy-node-keeps-all": func() {
 		c := newCluster(strings.Repeat("a", 6), 400)
 		c.expect(1, "aaaaaa", 0)
-		c.expect(2, "bcaaaa", 1)
+		c.expect(1, "baaaaa", 1)
+		c.expect(1, "bcaaaa", 2)
 		c.expect(60, "bcbcaa", 4)
 		c.costs = slices.Repeat([]fitness.Millicores{1}, 6)
 		c.expect(60, "bcbcaa", 4)
 		if c.moved[0].Why != ShortOfCPU {
 			panic(c.moved[0].Why)
 		}
+	},
+	"busy-followers-get-nothing": func() {
+		c := newCluster("aaaab", 100)
+		c.following, c.costs[4] = 1000, 900
+		c.expect(60, "ccaab", 2) // b has a hot shard
 	},
 	"hot-shard-wanders": func() {
 		c := newCluster("aaaa", 10)

@@ -1,6 +1,8 @@
 package hosting
 
 import (
+	"cmp"
+	"slices"
 	"sync"
 
 	"github.com/anodekv/anode/paxos/fitness"
@@ -8,8 +10,9 @@ import (
 
 const (
 	// samples is how many measurements of the processor count. A node takes two in a second.
-	samples = 4
-	// A node is short of processor time if it cannot grow by 1/shortDivisor.
+	samples = 3
+	// A node is short of processor time if it is saturated, or if other processes of its machine
+	// do not let it grow by 1/shortDivisor.
 	shortDivisor = 9
 	// idleCore is the spare processor time from which a further loop pays.
 	idleCore fitness.Millicores = 500
@@ -22,7 +25,7 @@ type Processor struct {
 	recent [samples]fitness.Load
 }
 
-func isShort(l fitness.Load) bool { return l.Spare < l.Used/shortDivisor }
+func isShort(l fitness.Load) bool { return l.Saturated() || l.Spare < l.Used/shortDivisor }
 
 // Add adds a measurement, and reports whether the node was short of processor time in it.
 func (p *Processor) Add(l fitness.Load) (short bool) {
@@ -40,18 +43,24 @@ func (p *Processor) HasIdleCore() bool {
 	return min(p.recent[0].Spare, p.recent[1].Spare) >= idleCore
 }
 
-// bounds returns the most and the least load of the measurements. Each is zero unless there are
-// enough: one for the most, and all for the least.
-func (p *Processor) bounds() (most, least fitness.Load) {
+// load returns the mean of the measurements, or the last one where that is worse. A load that has
+// just begun must not look like room.
+func (p *Processor) load() fitness.Load {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	most, least = p.recent[0], p.recent[0]
-	for _, l := range p.recent[1:] {
-		if l.Cores == 0 {
-			return most, fitness.Load{}
-		}
-		most.Used, most.Spare = max(most.Used, l.Used), min(most.Spare, l.Spare)
-		least.Used, least.Spare = min(least.Used, l.Used), max(least.Spare, l.Spare)
+	var used, spare fitness.Millicores
+	for _, l := range p.recent {
+		used, spare = used+l.Used, spare+l.Spare
 	}
-	return most, least
+	last := p.recent[0]
+	return fitness.Load{Cores: last.Cores, Used: max(last.Used, used/samples), Spare: min(last.Spare, spare/samples)}
+}
+
+// shortage reports whether the node was short of processor time in all measurements, and returns
+// the one with the most spare time.
+func (p *Processor) shortage() (best fitness.Load, short bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	best = slices.MaxFunc(p.recent[:], func(a, b fitness.Load) int { return cmp.Compare(a.Spare, b.Spare) })
+	return best, !slices.ContainsFunc(p.recent[:], func(l fitness.Load) bool { return !isShort(l) })
 }

@@ -10,8 +10,13 @@ import (
 	"time"
 )
 
-// clockTick is the unit of the times in /proc.
-const clockTick = 10 * time.Millisecond
+const (
+	// clockTick is the unit of the times in /proc/stat.
+	clockTick = 10 * time.Millisecond
+	// A process has a limit that it cannot see if its threads wait longer than they run, and for
+	// more than leastWait, while more than leastIdle is idle. Both are in cores.
+	leastWait, leastIdle = 0.15, 0.4
+)
 
 // Cores describes the processor time of a process during some time, in cores.
 type Cores struct {
@@ -24,8 +29,8 @@ type ProcessorMeter struct {
 	// Root is the root of the file system.
 	Root fs.FS
 	// These are the readings of the last call.
-	at         time.Time
-	used, idle time.Duration
+	at                 time.Time
+	used, waited, idle time.Duration
 }
 
 // Measure describes the time since the last call. used is the processor time of the process so far,
@@ -34,14 +39,30 @@ type ProcessorMeter struct {
 func (m *ProcessorMeter) Measure(now time.Time, used time.Duration, threads int) (c Cores, ok bool) {
 	idle, processors := idleTime(m.Root)
 	before := *m
-	m.at, m.used, m.idle = now, used, idle
+	m.at, m.used, m.waited, m.idle = now, used, waitTime(m.Root), idle
 	length := now.Sub(before.at).Seconds()
 	if before.at.IsZero() || processors == 0 || length <= 0 {
 		return c, false
 	}
 	c.Limit, c.Used = min(float64(min(threads, processors)), quota(m.Root)), (used-before.used).Seconds()/length
-	c.Spare = max(0, min(c.Limit-c.Used, (idle-before.idle).Seconds()/length))
+	unused, waited := (idle-before.idle).Seconds()/length, (m.waited-before.waited).Seconds()/length
+	if waited > max(c.Used, leastWait) && unused > leastIdle {
+		c.Limit = c.Used // as in a container that lacks the cgroup with the quota
+	}
+	c.Spare = max(0, min(c.Limit-c.Used, unused))
 	return c, true
+}
+
+// waitTime returns for how long the threads of the process were ready, and did not run.
+func waitTime(root fs.FS) (sum time.Duration) {
+	threads, _ := fs.ReadDir(root, "proc/self/task")
+	for _, thread := range threads {
+		if f := strings.Fields(textOf(root, "proc/self/task/"+thread.Name()+"/schedstat")); len(f) > 1 {
+			nanoseconds, _ := strconv.ParseInt(f[1], 10, 64)
+			sum += time.Duration(nanoseconds)
+		}
+	}
+	return sum
 }
 
 // idleTime returns for how long the processors that the process may use have been idle, and their

@@ -14,17 +14,19 @@ func TestSpareProcessorTime(t *testing.T) {
 	for name, c := range map[string]struct {
 		files   map[string]string
 		threads int
+		waited  time.Duration // by each of two threads
 		want    Cores
 	}{
-		"other processes take the rest": {nil, 8, Cores{3, 0.5, 1.5}},
-		"few threads":                   {nil, 1, Cores{1, 0.5, 0.5}},
+		"other processes take the rest": {nil, 8, time.Second / 3, Cores{3, 0.5, 1.5}},
+		"a hidden quota":                {nil, 8, time.Second, Cores{0.5, 0.5, 0}},
+		"few threads":                   {nil, 1, 0, Cores{1, 0.5, 0.5}},
 		"a quota above the own cgroup": {map[string]string{
 			"proc/self/mountinfo": version2, "proc/self/cgroup": "0::/a/b\n", "cg/a/b/cpu.max": "max 100000\n", "cg/a/cpu.max": "60000 100000\n",
-		}, 2, Cores{0.6, 0.5, 0.1}},
+		}, 2, 0, Cores{0.6, 0.5, 0.1}},
 		"a quota of version 1": {map[string]string{
 			"proc/self/mountinfo": version1, "proc/self/cgroup": "3:cpu,cpuacct:/a\n", "cg/a/cpu.cfs_quota_us": "5000\n", "cg/a/cpu.cfs_period_us": "10000\n",
 			"cg/cpu.cfs_quota_us": "-1\n", "cg/cpu.cfs_period_us": "100000\n",
-		}, 2, Cores{0.5, 0.5, 0}},
+		}, 2, 0, Cores{0.5, 0.5, 0}},
 	} {
 		root := fstest.MapFS{"proc/self/status": {Data: []byte("Name:\tanode\nCpus_allowed_list:\t0-1,3\n")}}
 		for file, text := range c.files {
@@ -38,6 +40,9 @@ func TestSpareProcessorTime(t *testing.T) {
 				stat += fmt.Sprintf("cpu%d 1 2 3 %d %d 6 7\n", number, 500+80*i, 20*i)
 			}
 			root["proc/stat"] = &fstest.MapFile{Data: []byte(stat + "intr 1 2 3 4 5 6 7\n")}
+			for _, thread := range []string{"7", "8"} {
+				root["proc/self/task/"+thread+"/schedstat"] = &fstest.MapFile{Data: fmt.Appendf(nil, "1 %d 3\n", c.waited*time.Duration(i))}
+			}
 			var ok bool
 			if got, ok = m.Measure(time.Unix(int64(2*i), 0), time.Duration(i)*time.Second, c.threads); ok != (i > 0) {
 				t.Errorf("%s: measurement %d counts: %v", name, i, ok)
