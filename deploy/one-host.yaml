@@ -79,7 +79,7 @@ encryption: required
 # window: 64                  # log entries in flight, for each shard
 # batch-commands: 0           # commands in a log entry; 0 is no limit
 
-# Sizes, such as 1400 or 16KiB; 0 is what the network carries in one packet.
+# Sizes, such as 1400 or 16KiB; 0 follows the network and the durability.
 # batch-bytes: 0     # of a log entry, unless its first command needs several packets
 # datagram-bytes: 0  # of a UDP packet's payload; larger messages travel in pieces
 

@@ -49,15 +49,13 @@ type Report struct {
 
 // Fields codes a report.
 func (r *Report) Fields(c codec.Coder) []byte {
-	optional := c.StructWithOptional(5, r.Load != Load{})
+	c.Struct(6)
 	codec.Int(&c, &r.Least)
 	codec.Int(&c, &r.Most)
 	codec.Uint(&c, &r.Cause)
 	codec.Uint(&c, &r.Resigned)
 	codec.Uint(&c, &r.Complaints)
-	if optional > 0 {
-		c.Nested(r.Load.fields)
-	}
+	c.Nested(r.Load.fields)
 	return c.End()
 }
 

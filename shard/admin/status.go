@@ -108,7 +108,7 @@ type ReplicaStatus struct {
 	// Copying: the replica receives data that another member has. It may know no leader meanwhile.
 	Copying bool `json:"copying,omitempty"`
 	// Busy is the share of about the last minute in which the replica's loop has worked.
-	Busy float64 `json:"busy" metric:"replica_busy_ratio" help:"Share of about the last minute in which the loop of the replica has worked. It uses at most one core."`
+	Busy float64 `json:"busy" metric:"replica_busy_ratio" help:"Share of about the last minute in which a loop has worked for the replica. It uses at most one core."`
 	// MembersMissing counts the members that do not take part, as far as a leader knows.
 	MembersMissing int `json:"members_missing" metric:"members_missing" help:"Members of the shard that do not take part, as far as its leader knows."`
 	// Lost: the shard has lost its data, and is closed until an operator decides with the command

@@ -194,13 +194,13 @@ func (l *Leadership) spread(now wire.Time, led []*Led) {
 	var hasRoom roomCheck
 	switch {
 	case short && own.Saturated():
-		// A follower takes all the time that it gets, by working in smaller batches. So a node of the
-		// same size also has room if it spends less on leading.
+		// A follower takes all the time that it gets, by working in smaller batches. So a node of
+		// the same size also has room if it spends less on leading.
 		hasRoom = func(to fitness.Load, s *Led) bool {
 			return to.Spare > own.Spare || 10*(to.Used+to.Spare) >= 9*own.Used && to.Leading+s.Cost < l.leading
 		}
 	case short:
-		// Nodes on one machine have the same spare time. Their measurements differ by less than this.
+		// Nodes on one machine have the same spare time. Their figures differ by less than this.
 		hasRoom = func(to fitness.Load, _ *Led) bool { return to.Spare > 2*own.Spare+max(own.Used/10, negligible) }
 	case slices.ContainsFunc(led, func(s *Led) bool { return s.LinkFull }):
 		why, hasRoom = ShortOfNetwork, func(to fitness.Load, _ *Led) bool { return to.Cores > 0 && !isShort(to) }

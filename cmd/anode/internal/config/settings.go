@@ -278,9 +278,9 @@ encryption: required`,
 		least:   256, // has room for two or three small commands
 		most:    wire.MaxBody,
 		table:   "protocol",
-		meaning: "the size of a log entry, unless its first command needs [several packets](design/network.md#udp-and-tcp). 0 is what fits into one packet",
+		meaning: "the size of a log entry, unless its first command needs [several packets](design/network.md#udp-and-tcp). 0 is what fits into one packet, or 16 KiB with `durability: sync`",
 		example: `
-# Sizes, such as 1400 or 16KiB; 0 is what the network carries in one packet.
+# Sizes, such as 1400 or 16KiB; 0 follows the network and the durability.
 # batch-bytes: {default}     # of a log entry, unless its first command needs several packets`,
 	},
 	{
