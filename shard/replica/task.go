@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -148,14 +149,14 @@ func (t *Task) read(wait time.Duration) []transport.Datagram {
 	return t.received[:n]
 }
 
-// deliver gives frames to the task of a shard. Without one they are lost, as at a closed port.
+// deliver gives frames to the task of a shard. Without one, the port's own replica rejects them.
 func (t *Task) deliver(shard wire.ShardID, d transport.Datagram) {
-	if d.Detour == 0 {
-		t.in = append(t.in, d)
-		return
+	other := t
+	if d.Detour != 0 {
+		other = cmp.Or(t.loops.find(shard), t)
 	}
-	other := t.loops.find(shard)
-	if other == nil {
+	if other == t {
+		t.in = append(t.in, d)
 		return
 	}
 	other.mailbox.put(d)

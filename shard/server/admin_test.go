@@ -345,7 +345,7 @@ func TestTheAdminEndpointAnswersToItsOwnNames(t *testing.T) {
 func TestProfilesAreThereWhenAskedFor(t *testing.T) {
 	c := newCluster(t, layOut(1, 1, 1), bothKeys)
 	o := c.startWithAdmin("n0", func(cfg *server.Config) { cfg.Admin.Pprof = true })
-	if code, text, _ := o.atSocket().do(http.MethodGet, "/debug/pprof/goroutine?debug=1", ""); code != http.StatusOK || !strings.Contains(text, "replica.(*Loop).Run") {
+	if code, text, _ := o.atSocket().do(http.MethodGet, "/debug/pprof/goroutine?debug=1", ""); code != http.StatusOK || !strings.Contains(text, "replica.(*Task).Run") {
 		t.Errorf("%d %.200s", code, text)
 	}
 }

@@ -197,7 +197,7 @@ func TestForgedFramesChangeNothing(t *testing.T) {
 			func(c *replica.Counters) uint64 { return c.WrongSource }},
 		"a request to another cluster": {func(h *wire.Header) { h.Kind, h.Cluster = wire.KindSubmit, 99 }, keys.Client,
 			func(c *replica.Counters) uint64 { return c.WrongCluster }},
-		"a request to another group": {func(h *wire.Header) { h.Kind, h.Shard = wire.KindSubmit, 1 }, keys.Client,
+		"a request to a shard that the node lacks": {func(h *wire.Header) { h.Kind, h.Shard = wire.KindSubmit, 9 }, keys.Client,
 			func(c *replica.Counters) uint64 { return c.WrongShard }},
 		"an answer": {func(h *wire.Header) { h.Kind = wire.KindTxnReply }, keys.Client,
 			func(c *replica.Counters) uint64 { return c.NotForServers }},

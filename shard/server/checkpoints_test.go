@@ -22,7 +22,7 @@ func TestCheckpointsUseWhatTheHostHasToSpare(t *testing.T) {
 			t.Errorf("%d processors: %d checkpoints write together, want %d", processors, got, want)
 		}
 	}
-	for busy, want := range map[replica.Busy]int64{{}: 10, {Share: 0.5}: 100, {Lasting: 0.5}: 100} {
+	for busy, want := range map[replica.Busy]int64{{}: 10, {Loop: 0.5}: 100, {Lasting: 0.5}: 100} {
 		if got := growthBeforeCheckpoint(100, 10, busy); got != want {
 			t.Errorf("%+v: a checkpoint after %d bytes, want %d", busy, got, want)
 		}

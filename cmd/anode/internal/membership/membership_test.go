@@ -38,6 +38,13 @@ func newWorld(nodes string, shards ...string) *world {
 	return &world{Metadata: metadata.New(&top), edit: map[string]func(*client.NodeStatus){}}
 }
 
+// oldLevel puts the shards of a node below the level at which leaders gather.
+func oldLevel(n *client.NodeStatus) {
+	for i := range n.Replicas {
+		n.Replicas[i].Level = uint32(feature.Shared - 1)
+	}
+}
+
 func (w *world) down(nodes string) *world { w.silent = nodes; return w }
 
 func (w *world) reports(nodes string, edit func(*client.NodeStatus)) *world {
@@ -205,9 +212,12 @@ func TestProposals(t *testing.T) {
 		"fewer replicas":               {newWorld("abcde", "abcde"), replicas(3), "note: shard 0 will survive only 1 failure"},
 		"three zones":                  {newWorld("abcd", "abc").zones("xxyz"), replicas(0), "+d -"},
 		"two zones":                    {newWorld("abc", "abc").zones("xxy"), replicas(0), "note: the loss of zone x would stop shard 0"},
-		"one node leads all":           {newWorld("abc", "abc", "abc", "abc"), replicas(0), "plan: place the leaders anew"},
-		"all is even":                  {newWorld("abc", "abc", "bca", "cab"), replicas(0), "no replica has to move"},
-		"a drained node is left":       {newWorld("abcd", "abc", "bca").after(request(Drain, "d")), replicas(0), "note: d is drained, and gets no replicas | no replica has to move"},
+		"one node leads all":           {newWorld("abc", "abc", "abc", "abc"), replicas(0), "no replica has to move"},
+		"a group has three leaders":    {newWorld("abc", "abc", "bca", "cab"), replicas(0), "plan: place the leaders anew"},
+		"an old level spreads":         {newWorld("abc", "abc", "abc", "abc").reports("abc", oldLevel), replicas(0), "plan: place the leaders anew"},
+		"an old level is even":         {newWorld("abc", "abc", "bca", "cab").reports("abc", oldLevel), replicas(0), "no replica has to move"},
+		"one node leads two groups":    {newWorld("abcd", "abc", "abd", "cad", "dbc"), replicas(0), "plan: place the leaders anew"},
+		"a drained node is left":       {newWorld("abcd", "abc", "acb").after(request(Drain, "d")), replicas(0), "note: d is drained, and gets no replicas | no replica has to move"},
 		"a repeated command":           {newWorld("abcde", "a", "a").after(replicas(5)).step(0), replicas(5), "under way: change the members of 2 shards, copy 6 replicas"},
 		"a removal is repeated":        {removed, request(Remove, "d"), "d is removed"},
 		"a cancel":                     {newWorld("abcd", "abc").after(request(Drain, "a")).down("bc"), request(Cancel, ""), "| the change is cancelled"},
@@ -327,7 +337,7 @@ func TestProgress(t *testing.T) {
 }
 
 func TestRebalanceSaysWhyALeaderStays(t *testing.T) {
-	w := newWorld("abc", "abc", "bca", "bca").reports("ab", func(n *client.NodeStatus) {
+	w := newWorld("abc", "cab", "bca").reports("b", func(n *client.NodeStatus) {
 		for i := range n.Replicas {
 			n.Replicas[i].Far = []string{"c"}
 		}
