@@ -245,10 +245,10 @@ func TestSlowMachinesComeAndGo(t *testing.T) {
 	f.server = f.address(5)
 	f.want(0, "n1, n2 and n3 are removed", "node remove n1 n2 n3")
 	f.healthy(3, 3)
-	f.want(0, "", "rebalance --yes") // a busy machine may have elected other leaders
-	f.await("each node leads", func(c *overview.Cluster) bool {
-		return !slices.ContainsFunc(c.Nodes, func(n overview.Node) bool { return n.Leads == 0 })
-	})
 	f.want(0, f.address(7), "node list")
 	b.audit(t)
+	f.want(0, "", "rebalance --yes") // without a load, one node has room for all shards
+	f.await("one node leads all shards", func(c *overview.Cluster) bool {
+		return slices.ContainsFunc(c.Nodes, func(n overview.Node) bool { return n.Leads == len(c.Shards) })
+	})
 }

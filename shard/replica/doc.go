@@ -7,6 +7,6 @@
 // frames that arrived together are handled before anything is sent. So batches form by themselves
 // under load, and a single request does not wait.
 //
-// [Loop.Run] calls Step from one goroutine with real sockets and clocks. The simulator calls it
-// with its own.
+// [Loops] steps the replicas of a node with real sockets and clocks, several in each goroutine, and
+// their frames share datagrams; see docs/design/loops.md. The simulator steps them with its own.
 package replica

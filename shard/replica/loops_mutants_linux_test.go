@@ -16,6 +16,7 @@ func TestMutantsOfRouting(t *testing.T) {
 }
 
 func TestMutantsOfLoops(t *testing.T) {
+	mutant.Catch(t, "clock-before-mail", "frames that arrive at each reading", stepsBeforeArrival)
 	for name, story := range loopStories {
 		mutant.Catch(t, name, "a loop with four replicas", func() string { return mutant.Complaint(func() { withFour(2*time.Second, story) }) })
 	}
