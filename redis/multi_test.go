@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"net/netip"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/internal/transport"
+	"github.com/anodekv/anode/internal/wire"
 	"github.com/anodekv/anode/redis/internal/script"
 )
 
@@ -65,14 +65,22 @@ func TestExecRetriesOtherConflicts(t *testing.T) {
 	}
 }
 
-// cutConn loses all datagrams to one port.
+// cutConn loses all frames for shard 1 while on is set, whichever port they take.
 type cutConn struct {
 	transport.Conn
-	port atomic.Uint32
+	on atomic.Bool
 }
 
 func (c *cutConn) Send(batch []transport.Datagram) error {
-	return c.Conn.Send(slices.DeleteFunc(slices.Clone(batch), func(d transport.Datagram) bool { return uint32(d.Addr.Port()) == c.port.Load() }))
+	var rest []transport.Datagram
+	for _, d := range batch {
+		transport.Sort(d, 0, func(shard wire.ShardID, part transport.Datagram) {
+			if shard != 1 || !c.on.Load() {
+				rest = append(rest, part)
+			}
+		})
+	}
+	return c.Conn.Send(rest)
 }
 
 // A transaction locks a watched key, cannot reach its other shard, and is aborted.
@@ -100,7 +108,7 @@ func TestLockIsNoChange(t *testing.T) {
 	if _, err := watched.GetAll(ctx, s.keyAt(0), s.keyAt(1)); err != nil {
 		t.Fatal(err)
 	}
-	cut.port.Store(uint32(netip.MustParseAddrPort(cfg.Servers[0]).Port()) + 2) // of shard 1
+	cut.on.Store(true)
 	go func() { _ = other.Update(ctx, write, client.Attempts(1)) }()
 	for began := time.Now(); time.Since(began) < 200*time.Millisecond; {
 		if errors.Is(s.checkWatched(ctx, watched), errWatched) {

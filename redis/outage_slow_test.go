@@ -67,11 +67,11 @@ func repliesInAnOutage(t *testing.T, timeout time.Duration) (replies []string) {
 		return []string{reply}
 	}
 
-	cut.port.Store(uint32(netip.MustParseAddrPort(sdk.Servers[0]).Port()) + 2) // of shard 1
-	pipeline("INCR "+up, "GET "+down, "INCR "+up)                              // the server does not know yet
+	cut.on.Store(true)
+	pipeline("INCR "+up, "GET "+down, "INCR "+up) // the server does not know yet
 	pipeline("SET "+up+" 4", "SET "+down+" 4", "MSET "+up+" 5 "+down+" 5", "GET "+up)
 
-	cut.port.Store(0)
+	cut.on.Store(false)
 	s.await("the shard", func() bool { return s.awaitShards([]string{down}) == nil })
 	pipeline("MGET " + up + " " + down)
 	return replies

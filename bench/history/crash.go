@@ -95,11 +95,25 @@ func (c *CrashConn) Crashed() bool {
 
 // Send implements [transport.Conn]. It drops everything from the crash point on.
 func (c *CrashConn) Send(batch []transport.Datagram) error {
+	batch = byShard(batch)
 	n := c.passes(batch)
 	if n == 0 {
 		return nil
 	}
 	return c.Conn.Send(batch[:n])
+}
+
+// byShard gives each shard a datagram of its own, so that a crash can come between two shards of a
+// node.
+func byShard(batch []transport.Datagram) (parts []transport.Datagram) {
+	for _, d := range batch {
+		transport.Sort(d, 0, func(_ wire.ShardID, part transport.Datagram) {
+			whole := d // it has the login
+			whole.Data = part.Data
+			parts = append(parts, whole)
+		})
+	}
+	return parts
 }
 
 // passes returns how many datagrams of a batch are sent.

@@ -25,6 +25,9 @@ type Busy struct {
 	Lasting float64
 	// Loop is the part of the recent past in which its loop worked for any replica.
 	Loop float64
+	// ForClients is Share if the replica has had requests in that time, and otherwise 0. On a busy
+	// machine even the heartbeats of an idle replica seem to take long.
+	ForClients float64
 }
 
 // busyMeter measures the part of the time in which a loop does not wait for datagrams.
@@ -54,12 +57,13 @@ type taskMeter struct {
 	// These describe the present period of its loop. blocked: a step was long, or might have been.
 	worked  time.Duration
 	blocked bool
+	called  bool // a request has arrived
 }
 
 // count counts a step. One in which the whole process has stood still, as under a quota, is no
 // fault of its replica.
-func (t *Task) count(took time.Duration) {
-	t.busy.worked += took
+func (t *Task) count(took time.Duration, called bool) {
+	t.busy.worked, t.busy.called = t.busy.worked+took, t.busy.called || called
 	if took > longStep && time.Duration(t.loops.processorTime()-t.replica.processor.used) > longStep {
 		t.busy.blocked = true
 	}
@@ -69,7 +73,11 @@ func (t *Task) count(took time.Duration) {
 func (m *taskMeter) endPeriod(loop *busyMeter, all time.Duration) {
 	m.Loop, m.Share = loop.share, loop.share*float64(m.worked)/float64(max(all, 1))
 	m.Lasting += (m.Share - m.Lasting) * min(1, loop.length.Seconds()/lastingTime.Seconds())
-	m.worked, m.blocked = 0, false
+	m.ForClients = 0
+	if m.called {
+		m.ForClients = m.Share
+	}
+	m.worked, m.blocked, m.called = 0, false, false
 }
 
 // endPeriod tells the replicas how busy their loop is, and regroups them.

@@ -195,6 +195,7 @@ func (t *Task) step(now Instant, out *Outboxes, a allowance) error {
 		return fmt.Errorf("receive: %w", t.broken)
 	}
 	in := t.arrivals(a)
+	called := slices.ContainsFunc(in, isRequest)
 	r.AfterWait()
 	began := time.Since(processStart)
 	err := r.StepWith(now, in, t.conn, out)
@@ -206,7 +207,7 @@ func (t *Task) step(now Instant, out *Outboxes, a allowance) error {
 	// The process may have been paused in this step. Its replica would then claim to be in step,
 	// until the next one tells it the time.
 	took := time.Since(processStart) - began
-	t.count(took)
+	t.count(took, called)
 	t.reportBusy(now.Now)
 	t.outdated = !t.outdated && took > longIteration
 	asked := t.outdated || t.answer()
@@ -237,6 +238,8 @@ func (t *Task) arrivals(a allowance) []transport.Datagram {
 	}
 	return t.backlog.next(t.in, a)
 }
+
+func isRequest(d transport.Datagram) bool { return wire.KindOf(d.Data).FromClient() }
 
 // isStreamed reports whether a frame is so large that it takes long.
 func isStreamed(d transport.Datagram) bool { return len(d.Data) > transport.MaxDatagram }

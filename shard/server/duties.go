@@ -148,7 +148,7 @@ func (k *keeper) tellAll(run context.Context, v *gossip.View) ([]metadata.Held, 
 				engineOf(r).SetLimits(limits.KeepBytes, limits.PinBytes, history)
 				engineOf(r).SetCompactions(n.memory.Compactions())
 				s.store.measure(engineOf(r))
-				return answer{hosting.Tell(r, &news), hosting.LedBy(r, news.Shard, s.task.Load().Busy().Share)}
+				return answer{hosting.Tell(r, &news), hosting.LedBy(r, news.Shard, s.task.Load().Busy().ForClients)}
 			})
 			held[i], led[i] = a.held, a.led
 			held[i].Shard = news.Shard // also without an answer

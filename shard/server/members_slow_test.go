@@ -67,14 +67,13 @@ func (e *elastic) count() int64 {
 	return n
 }
 
-func TestSlowLeadersEndUpSpread(t *testing.T) {
+// The shards begin with different leaders. They have no load, so any node has room for them.
+func TestSlowLeadersGatherAfterAChange(t *testing.T) {
 	t.Parallel()
-	e := startElastic(t, 1, 3, server.Memory)
-	check := e.write()
-	e.run("n1", "n2")
-	e.change("n0", "n1", "n2")
-	e.eventually("each node leads a shard", func() bool { return len(e.leaders()) == 3 })
-	check()
+	e := startElastic(t, 3, 3, server.Memory)
+	e.run("n3")
+	e.change("n1", "n2", "n3")
+	e.eventually("the first member leads all shards", func() bool { return slices.Equal(e.leaders(), []string{"n1"}) })
 }
 
 // The node comes back in the middle of a deletion: one of its journals is on its way out.
