@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"strconv"
+	"time"
 
 	"github.com/anodekv/anode/bench/launch"
 	"github.com/anodekv/anode/bench/runner"
@@ -21,7 +22,10 @@ func newAnodeSystem(c launch.Cluster, sdkClients int) *anodeSystem {
 
 func (s *anodeSystem) Name() string { return "anode" }
 
-// Start returns when every shard accepts writes.
+// gatherTime is how long the shards of a new cluster take to get the same leader, with a margin.
+const gatherTime = 1500 * time.Millisecond
+
+// Start returns when every shard accepts writes, and has its lasting leader.
 func (s *anodeSystem) Start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -37,6 +41,9 @@ func (s *anodeSystem) Start(ctx context.Context) error {
 		if err := db.Put(ctx, "ready/"+strconv.Itoa(i), nil); err != nil {
 			return err
 		}
+	}
+	if s.Shards > 1 {
+		time.Sleep(gatherTime)
 	}
 	return nil
 }

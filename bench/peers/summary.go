@@ -58,6 +58,7 @@ func summaryRows(dir, anodeProgram string) []summaryRow {
 	etcd := func() system { return newEtcdSystem(dir) }
 	return []summaryRow{
 		{anode(4, "sync", 1), "anode, 4 shards", "strictly serializable across shards; survives a power loss"},
+		{anode(16, "sync", 1), "anode, 16 shards", "the same"},
 		{anode(1, "sync", 1), "anode, 1 shard", "the same in one shard"},
 		{postgres, "PostgreSQL", "one shard, with row locks; survives a power loss; failover needs another program"},
 		{etcd, "etcd", "strictly serializable, one shard; syncs each write, so it survives a power loss"},
