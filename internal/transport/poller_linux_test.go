@@ -43,7 +43,8 @@ func TestPollerReportsTheConnAtWhichSomethingArrives(t *testing.T) {
 			t.Fatal(err)
 		}
 		for n := 0; n == 0; {
-			if p.Wait(time.Hour); arrived[i].Swap(false) {
+			p.Wait(time.Hour)
+			if arrived[i].Swap(false) {
 				n, _ = conns[i].Recv(in, 0)
 			}
 		}

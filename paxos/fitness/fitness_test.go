@@ -174,7 +174,8 @@ var scenarios = map[string]func(*group){
 	"overload-is-a-fault": func(g *group) {
 		loaded := func(othersCores Millicores) func(*Member, *Log) {
 			return func(m *Member, log *Log) {
-				if m.SetLoad(Load{Cores: othersCores, Used: 100}); m.Self == 0 {
+				m.SetLoad(Load{Cores: othersCores, Used: 100})
+				if m.Self == 0 {
 					m.SetLoad(Load{Cores: 500, Used: 490})
 					stall(m, log)
 				}

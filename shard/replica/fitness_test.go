@@ -12,7 +12,8 @@ func TestOnlyALateIterationWithoutWorkIsAStall(t *testing.T) {
 	const ms = wire.Millisecond
 	for work, want := range map[wire.Duration]fitness.Cause{2 * ms: fitness.Processor, 40 * ms: fitness.None} {
 		r := &Replica{fitness: new(fitness.Member), engine: NoopEngine{}}
-		if NewLoops(LoopsConfig{}).NewTask(r, nil); r.processor.read() <= 0 {
+		NewLoops(LoopsConfig{}).NewTask(r, nil)
+		if r.processor.read() <= 0 {
 			t.Fatal("the process has used no processor time")
 		}
 		r.fitness.Enter(0, fitness.Config{Members: 3, Heartbeat: 10 * ms, Election: 100 * ms})

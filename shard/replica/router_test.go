@@ -102,7 +102,8 @@ func (n *sharer) iterate(kind wire.Kind, want ...string) {
 		n.in[g] = nil
 	}
 	n.out.Flush()
-	if slices.Sort(n.sent); !slices.Equal(n.sent, want) {
+	slices.Sort(n.sent)
+	if !slices.Equal(n.sent, want) {
 		panic(fmt.Sprintf("%v: %s; want %s", kind, strings.Join(n.sent, ", "), strings.Join(want, ", ")))
 	}
 }

@@ -73,7 +73,8 @@ func TestLeadersMoveOnlyAfterAChange(t *testing.T) {
 	h, now := Host{Name: "a"}, wire.Time(1)
 	check := func(when string, d *Metadata, leader string, busy bool) {
 		t.Helper()
-		if h.Duties(now, d, nil); h.Leader(now, d, 1, feature.Oldest) != leader || h.Busy(now) != busy {
+		h.Duties(now, d, nil)
+		if h.Leader(now, d, 1, feature.Oldest) != leader || h.Busy(now) != busy {
 			t.Errorf("%s: the leader is %q, and busy is %v", when, h.Leader(now, d, 1, feature.Oldest), h.Busy(now))
 		}
 	}
