@@ -274,18 +274,22 @@ func (c *cluster) leavesNothingThatAcknowledges() {
 func (c *cluster) acknowledges() {
 	c.t.Helper()
 	await(c.t, "the guest's kernel acknowledges alone", func() error {
-		if err := c.commit(followed, attempt); err != nil {
+		shard := followed
+		if !c.replica(n1, shard).Leads {
+			shard = led // n1 has got it in a restart of n3, and was too busy for both
+		}
+		if err := c.commit(shard, attempt); err != nil {
 			return err
 		}
-		if own, leader := c.replica(n3, followed), c.replica(n1, followed); !own.Offload.Armed || own.Log.Last != leader.Log.Last {
+		if own, leader := c.replica(n3, shard), c.replica(n1, shard); !own.Offload.Armed || own.Log.Last != leader.Log.Last {
 			return fmt.Errorf("n3 has %+v, %+v, and n1 %+v", own.Log, own.Offload, leader.Log)
 		}
-		own, leader := c.counts(n3, followed), c.counts(n1, followed)
+		own, leader := c.counts(n3, shard), c.counts(n1, shard)
 		plug, resume := c.unplug(), c.pause()
-		err := c.commit(followed, attempt)
+		err := c.commit(shard, attempt)
 		plug()
 		resume()
-		own, leader = c.counts(n3, followed).since(own), c.counts(n1, followed).since(leader)
+		own, leader = c.counts(n3, shard).since(own), c.counts(n1, shard).since(leader)
 		if own.damaged() || leader.damaged() {
 			c.t.Fatalf("damaged packets: n3 has counted %v, and n1 %v", own, leader)
 		}
