@@ -26,7 +26,7 @@ func (n *node) measure() {
 	if n.leadership.Load().Leads > 1 && !n.c.calm {
 		load.Used, load.Spare = 1000, 0
 	}
-	if n.leadership.Processor.Add(load) && n.stored != nil {
+	if n.leadership.Processor.Add(hosting.Sample{Load: load}) && n.stored != nil {
 		n.workIn(0)
 	}
 	n.after(measureEvery, n.measure)

@@ -21,6 +21,10 @@ type Load struct {
 // Saturated reports whether the node uses nearly all that it may.
 func (l Load) Saturated() bool { return l.Cores > 0 && 5*l.Used >= 4*l.Cores }
 
+// Similar reports whether a node with some processor time has more than half of another's. Such a
+// node may get shards from the other one, and is not degraded by them.
+func Similar(own, other Millicores) bool { return 2*own > other }
+
 func (l *Load) fields(c codec.Coder) []byte {
 	c.Struct(5)
 	codec.Int(&c, &l.Cores)
@@ -53,7 +57,7 @@ func (j *judge) overloaded(m *meter, r wire.ReplicaID) bool {
 		return false
 	}
 	for other := range m.Members {
-		if cores := j.reports[other].Load.Cores; cores == 0 || cores >= 2*own.Cores {
+		if cores := j.reports[other].Load.Cores; cores == 0 || !Similar(own.Cores, cores) {
 			return false
 		}
 	}

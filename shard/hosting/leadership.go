@@ -194,16 +194,17 @@ func (l *Leadership) spread(now wire.Time, led []*Led) {
 	var hasRoom roomCheck
 	switch {
 	case short && own.Saturated():
-		// A follower takes all the time that it gets, by working in smaller batches. So a node of
-		// the same size also has room if it spends less on leading.
+		// A follower takes all the time that it gets, by working in smaller batches, and one with a
+		// hidden quota seems smaller than it is. So a node of a similar size also has room if it
+		// spends less on leading.
 		hasRoom = func(to fitness.Load, s *Led) bool {
-			return to.Spare > own.Spare || 10*(to.Used+to.Spare) >= 9*own.Used && to.Leading+s.Cost < l.leading
+			return to.Spare > own.Spare || fitness.Similar(to.Used+to.Spare, own.Used) && to.Leading+s.Cost < l.leading
 		}
 	case short:
 		// Nodes on one machine have the same spare time. Their figures differ by less than this.
 		hasRoom = func(to fitness.Load, _ *Led) bool { return to.Spare > 2*own.Spare+max(own.Used/10, negligible) }
 	case slices.ContainsFunc(led, func(s *Led) bool { return s.LinkFull }):
-		why, hasRoom = ShortOfNetwork, func(to fitness.Load, _ *Led) bool { return to.Cores > 0 && !isShort(to) }
+		why, hasRoom = ShortOfNetwork, func(to fitness.Load, _ *Led) bool { return to.Cores > 0 && !isFull(to) }
 	default:
 		return
 	}

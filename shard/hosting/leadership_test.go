@@ -33,6 +33,8 @@ type node struct {
 	Leadership
 	host            metadata.Host
 	unfit, linkFull bool
+	// left, if not 0, is the time that other processes leave it. They take all that is free.
+	left fitness.Millicores
 }
 
 func newCluster(leaders string, cost fitness.Millicores) *cluster {
@@ -71,11 +73,16 @@ func (c *cluster) measure() {
 	for name, n := range c.nodes {
 		used[name] += c.following
 		load := fitness.Load{Cores: 1000, Used: min(used[name], 1000), Spare: max(1000-used[name], 0)}
+		var waited fitness.Millicores
 		if c.oneMachine {
 			load.Cores = 2000
 			load.Spare = max(1000-all, 0) + 10*fitness.Millicores(name-'a') // measurements differ a little
+			waited = max(all-1000, 0)
 		}
-		n.Processor.Add(load)
+		if n.left > 0 {
+			load.Used, load.Spare, waited = min(used[name], n.left), 0, max(used[name]-n.left, 0)
+		}
+		n.Processor.Add(Sample{load, waited})
 	}
 }
 
@@ -178,9 +185,21 @@ var stories = map[string]func(){
 		c.expect(60, "abca", 2)
 	},
 	"spreads-on-one-machine": func() {
-		c := newCluster("aaaaaa", 200)
+		c := newCluster("aaaaaa", 250)
 		c.oneMachine = true
 		c.expect(60, "aaaaaa", 0)
+	},
+	"idle-node-flees-neighbours": func() {
+		c := newCluster("aaaa", 10)
+		c.nodes['a'].left = 300
+		c.expect(60, "aaaa", 0)
+		c.costs = slices.Repeat([]fitness.Millicores{200}, 4)
+		c.expect(60, "bcaa", 2)
+	},
+	"small-node-gets-shards": func() {
+		c := newCluster("aaaa", 300)
+		c.following, c.nodes['b'].left, c.nodes['c'].left = 1000, 400, 700
+		c.expect(60, "ccaa", 2)
 	},
 	"full-link-keeps-all": func() {
 		c := newCluster("aaa", 10)

@@ -11,29 +11,42 @@ import (
 const (
 	// samples is how many measurements of the processor count. A node takes two in a second.
 	samples = 3
-	// A node is short of processor time if it is saturated, or if other processes of its machine
-	// do not let it grow by 1/shortDivisor.
-	shortDivisor = 9
+	// A node is full if it is saturated, or if other processes of its machine do not let it grow by
+	// 1/fullDivisor.
+	fullDivisor = 9
+	// heldBack is the waiting time from which other processes take time that a node needs.
+	heldBack fitness.Millicores = 250
 	// idleCore is the spare processor time from which a further loop pays.
 	idleCore fitness.Millicores = 500
 )
+
+// Sample is one measurement of a node's processor time.
+type Sample struct {
+	fitness.Load
+	// Waited is for how long its threads were ready, and did not run.
+	Waited fitness.Millicores
+}
+
+func isFull(l fitness.Load) bool { return l.Saturated() || l.Spare < l.Used/fullDivisor }
+
+// short reports whether the node needs more processor time. An idle node on a busy machine has no
+// spare time either, and needs none.
+func (s Sample) short() bool { return s.Saturated() || isFull(s.Load) && s.Waited >= heldBack }
 
 // Processor has the last measurements of a node's processor time. Any goroutine may use it.
 type Processor struct {
 	mu sync.Mutex
 	// recent has the newest first. Those that were not taken yet are zero.
-	recent [samples]fitness.Load
+	recent [samples]Sample
 }
 
-func isShort(l fitness.Load) bool { return l.Saturated() || l.Spare < l.Used/shortDivisor }
-
 // Add adds a measurement, and reports whether the node was short of processor time in it.
-func (p *Processor) Add(l fitness.Load) (short bool) {
+func (p *Processor) Add(s Sample) (short bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	copy(p.recent[1:], p.recent[:])
-	p.recent[0] = l
-	return isShort(l)
+	p.recent[0] = s
+	return s.short()
 }
 
 // HasIdleCore reports whether a further loop would get processor time.
@@ -61,6 +74,6 @@ func (p *Processor) load() fitness.Load {
 func (p *Processor) shortage() (best fitness.Load, short bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	best = slices.MaxFunc(p.recent[:], func(a, b fitness.Load) int { return cmp.Compare(a.Spare, b.Spare) })
-	return best, !slices.ContainsFunc(p.recent[:], func(l fitness.Load) bool { return !isShort(l) })
+	best = slices.MaxFunc(p.recent[:], func(a, b Sample) int { return cmp.Compare(a.Spare, b.Spare) }).Load
+	return best, !slices.ContainsFunc(p.recent[:], func(s Sample) bool { return !s.short() })
 }

@@ -15,13 +15,15 @@ const (
 	clockTick = 10 * time.Millisecond
 	// A process has a limit that it cannot see if its threads wait longer than they run, and for
 	// more than leastWait, while more than leastIdle is idle. Both are in cores.
-	leastWait, leastIdle = 0.15, 0.4
+	leastWait, leastIdle = 0.5, 0.4
 )
 
 // Cores describes the processor time of a process during some time, in cores.
 type Cores struct {
 	// Limit is what it may use, and Used what it has used. Spare is what it could have got besides.
 	Limit, Used, Spare float64
+	// Waited is for how long its threads were ready, and did not run.
+	Waited float64
 }
 
 // ProcessorMeter measures [Cores]. One goroutine uses it.
@@ -45,8 +47,9 @@ func (m *ProcessorMeter) Measure(now time.Time, used time.Duration, threads int)
 		return c, false
 	}
 	c.Limit, c.Used = min(float64(min(threads, processors)), quota(m.Root)), (used-before.used).Seconds()/length
-	unused, waited := (idle-before.idle).Seconds()/length, (m.waited-before.waited).Seconds()/length
-	if waited > max(c.Used, leastWait) && unused > leastIdle {
+	c.Waited = (m.waited - before.waited).Seconds() / length
+	unused := (idle - before.idle).Seconds() / length
+	if c.Waited > max(c.Used, leastWait) && unused > leastIdle {
 		c.Limit = c.Used // as in a container that lacks the cgroup with the quota
 	}
 	c.Spare = max(0, min(c.Limit-c.Used, unused))

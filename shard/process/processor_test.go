@@ -17,16 +17,16 @@ func TestSpareProcessorTime(t *testing.T) {
 		waited  time.Duration // by each of two threads
 		want    Cores
 	}{
-		"other processes take the rest": {nil, 8, time.Second / 3, Cores{3, 0.5, 1.5}},
-		"a hidden quota":                {nil, 8, time.Second, Cores{0.5, 0.5, 0}},
-		"few threads":                   {nil, 1, 0, Cores{1, 0.5, 0.5}},
+		"other processes take the rest": {nil, 8, time.Second / 4, Cores{3, 0.5, 1.5, 0.25}},
+		"a hidden quota":                {nil, 8, time.Second, Cores{0.5, 0.5, 0, 1}},
+		"few threads":                   {nil, 1, 0, Cores{1, 0.5, 0.5, 0}},
 		"a quota above the own cgroup": {map[string]string{
 			"proc/self/mountinfo": version2, "proc/self/cgroup": "0::/a/b\n", "cg/a/b/cpu.max": "max 100000\n", "cg/a/cpu.max": "60000 100000\n",
-		}, 2, 0, Cores{0.6, 0.5, 0.1}},
+		}, 2, 0, Cores{0.6, 0.5, 0.1, 0}},
 		"a quota of version 1": {map[string]string{
 			"proc/self/mountinfo": version1, "proc/self/cgroup": "3:cpu,cpuacct:/a\n", "cg/a/cpu.cfs_quota_us": "5000\n", "cg/a/cpu.cfs_period_us": "10000\n",
 			"cg/cpu.cfs_quota_us": "-1\n", "cg/cpu.cfs_period_us": "100000\n",
-		}, 2, 0, Cores{0.5, 0.5, 0}},
+		}, 2, 0, Cores{0.5, 0.5, 0, 0}},
 	} {
 		root := fstest.MapFS{"proc/self/status": {Data: []byte("Name:\tanode\nCpus_allowed_list:\t0-1,3\n")}}
 		for file, text := range c.files {
@@ -48,7 +48,7 @@ func TestSpareProcessorTime(t *testing.T) {
 				t.Errorf("%s: measurement %d counts: %v", name, i, ok)
 			}
 		}
-		if math.Abs(got.Limit-c.want.Limit)+math.Abs(got.Used-c.want.Used)+math.Abs(got.Spare-c.want.Spare) > 1e-9 {
+		if math.Abs(got.Limit-c.want.Limit)+math.Abs(got.Used-c.want.Used)+math.Abs(got.Spare-c.want.Spare)+math.Abs(got.Waited-c.want.Waited) > 1e-9 {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
 	}

@@ -74,6 +74,7 @@ func (n *Node) keepReplicas(run context.Context) {
 			k.failed[id] = failure{action: metadata.Run}
 		}
 		now := n.cfg.Clock.Now().Now
+		reported := k.leadership.Load().Leads
 		held, led := k.tellAll(run, v)
 		duties := k.host.Duties(now, &v.Metadata, k.addFailed(held))
 		for _, m := range k.leadership.Decide(now, &k.host, &v.Metadata, led) {
@@ -88,7 +89,7 @@ func (n *Node) keepReplicas(run context.Context) {
 		pause := dutiesEvery
 		if done {
 			continue
-		} else if k.host.Busy(now) || k.leadership.Busy() || repairing {
+		} else if k.host.Busy(now) || k.leadership.Busy() || len(led) != reported || repairing {
 			pause = busyEvery
 		}
 		select {

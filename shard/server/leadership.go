@@ -32,7 +32,8 @@ func watchProcessor(run context.Context, p *hosting.Processor, keeper chan struc
 	meter := process.ProcessorMeter{Root: os.DirFS("/")}
 	for ; run.Err() == nil; wait.Sleep(run, measureEvery) {
 		c, ok := meter.Measure(time.Now(), time.Duration(replica.ProcessorTime()), runtime.GOMAXPROCS(0))
-		if ok && p.Add(fitness.Load{Cores: millicores(c.Limit), Used: millicores(c.Used), Spare: millicores(c.Spare)}) {
+		load := fitness.Load{Cores: millicores(c.Limit), Used: millicores(c.Used), Spare: millicores(c.Spare)}
+		if ok && p.Add(hosting.Sample{Load: load, Waited: millicores(c.Waited)}) {
 			wait.Wake(keeper)
 		}
 	}
