@@ -27,6 +27,8 @@ type group struct {
 	// each is called for each member at each heartbeat.
 	each   func(*Member, *Log)
 	behind Set
+	// iteration is for how long the loop of each member steps other replicas.
+	iteration wire.Duration
 }
 
 func newGroup(n int) *group {
@@ -123,9 +125,10 @@ func (g *group) probe(m *Member) {
 		return
 	}
 	m.Sent(g.now, m.probe+1)
+	m.Queued(g.now, g.iteration)
 	for r := range id(len(g.all)) {
 		if trip, loss := g.link(m.Self, r); r != m.Self && g.rand.Float64() >= loss {
-			if m.Answered(g.now.Add(trip), r, m.probe); m.Leads {
+			if m.Answered(g.now.Add(trip+2*g.iteration), r, m.probe); m.Leads {
 				g.all[r].Learn(g.now, m.Findings())
 				m.Reported(r, g.all[r].Report(g.now))
 			}
@@ -164,6 +167,13 @@ var scenarios = map[string]func(*group){
 	},
 	"latency-unmeasured": func(g *group) {
 		g.pass(1)
+		g.spoil(0, 5*ms, 0)
+		g.expect(2.5, 1, "0 latency")
+	},
+	"neighbours-cause-surveys": func(g *group) {
+		g.iteration = 3 * ms
+		g.expect(60, 0)
+		demand(g.probes == 0, "followers have sent %d probes", g.probes)
 		g.spoil(0, 5*ms, 0)
 		g.expect(2.5, 1, "0 latency")
 	},

@@ -115,6 +115,14 @@ func (m *meter) Sent(now wire.Time, probe uint64) {
 	m.probe, m.sent[probe%uint64(len(m.sent))] = probe, now
 }
 
+// Queued records that the frames of a step have waited for other replicas of the loop. A probe
+// among them waits about as long again at the other members. That is no delay of the link.
+func (m *meter) Queued(step wire.Time, waited wire.Duration) {
+	if sent := &m.sent[m.probe%uint64(len(m.sent))]; *sent == step {
+		*sent = step.Add(2 * waited)
+	}
+}
+
 // Answered records the answer to a probe. Earlier probes without an answer count as lost.
 func (m *meter) Answered(now wire.Time, from wire.ReplicaID, probe uint64) {
 	l := &m.links[from]

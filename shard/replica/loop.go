@@ -80,10 +80,14 @@ func (l *loop) iterate() *loop {
 		}
 	}
 	out.Flush()
+	ended := time.Since(processStart)
 	for _, t := range l.due {
 		l.planRead(t) // a send may have begun to probe a path
+		if len(l.due) > 1 {
+			t.replica.fitness.Queued(now.Now, wire.Duration(ended-began))
+		}
 	}
-	if l.busy.add(began, time.Since(processStart)) {
+	if l.busy.add(began, ended) {
 		l.endPeriod()
 	}
 	return l

@@ -44,6 +44,8 @@ const (
 	unseenRounds = 3
 	// silentRounds without an answer end what is known about a member.
 	silentRounds = 5
+	// A replica without new entries skips one round for each restDivisor replicas of its loop.
+	restDivisor = 8
 )
 
 // provable is an [Offload] on a real network, where it can fail. Package offload describes the
@@ -66,6 +68,7 @@ type proof struct {
 	// latest.
 	due, latest wire.Time
 	round       wire.Op
+	rest        proofRest
 	// got is, by member, the last test of that member that has arrived here. gotGSOBatch is the
 	// last broadcast GSO batch.
 	got, gotGSOBatch [wire.MaxReplicas]wire.Op
@@ -79,6 +82,25 @@ type proof struct {
 	// void is the last test of the replies that has arrived in a form that the programs leave to
 	// the process: joined with other packets, or in single pieces. It shows nothing.
 	void wire.Op
+}
+
+// proofRest bounds the rounds of a node with many idle shards. Their frames share no datagrams, so
+// they would cost more than all heartbeats.
+type proofRest struct {
+	// rounds may still be skipped, while the replica has handled so many entries.
+	rounds  int
+	entries uint64
+}
+
+// skips reports whether a replica of a loop with so many replicas skips the round that is due.
+func (p *proofRest) skips(s *OffloadStats, replicas int) bool {
+	entries := s.Offloaded + s.Claimed + s.Plain + s.Broadcasts + s.Unicasts
+	if p.rounds > 0 && entries == p.entries {
+		p.rounds--
+		return true
+	}
+	*p = proofRest{replicas / restDivisor, entries}
+	return false
 }
 
 // check is what the answers of one member have shown.
@@ -141,7 +163,9 @@ func (p *proof) begin() {
 }
 
 // hurry lets the next round begin at a time, if it would begin later.
-func (p *proof) hurry(at wire.Time) { p.due, p.latest = min(p.due, at), min(p.latest, at) }
+func (p *proof) hurry(at wire.Time) {
+	p.due, p.latest, p.rest = min(p.due, at), min(p.latest, at), proofRest{}
+}
 
 // prove begins a round.
 func (r *Replica) prove(t Instant) {
@@ -170,6 +194,7 @@ func (r *Replica) prove(t Instant) {
 		p.round = wire.Op(t.Wall>>20) & proofRound // above those of an earlier process
 	}
 	switch {
+	case p.rest.skips(&o.stats, r.router.outboxes.replicas):
 	case o.leads:
 		r.askFollowers()
 	case o.armed:

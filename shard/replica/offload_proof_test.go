@@ -25,6 +25,9 @@ type tested struct {
 	loss   float64
 	random *rand.Rand
 	flying []flying
+	// idle: the leader sends no entries. neighbours are the other replicas of each member's loop.
+	idle       bool
+	neighbours int
 }
 
 type flying struct {
@@ -94,7 +97,7 @@ func (h *host) Step(_ replica.Instant, _ wire.Addr, _ string, f wire.Frame) {
 }
 
 func (h *host) Ready(t replica.Instant) (r replica.Ready) {
-	if h.self == 0 && h.sentAt != t.Now {
+	if h.self == 0 && h.sentAt != t.Now && !h.shard.idle {
 		h.sentAt = t.Now
 		r.Send = []paxos.Envelope{{To: paxos.Everyone, Frame: wire.Frame{Header: wire.Header{Kind: wire.KindAccept, Cluster: 7, View: 3, Op: 1}}}}
 		if h.large {
@@ -203,9 +206,12 @@ func (g *tested) run(length wire.Duration) {
 			if h.dead {
 				continue
 			}
-			if err := h.r.Step(replica.Instant{Now: g.now}, in[i], h); err != nil {
+			out := replica.NewOutboxes(nil, 0)
+			out.Regroup(1 + g.neighbours)
+			if err := h.r.StepWith(replica.Instant{Now: g.now}, in[i], h, out); err != nil {
 				g.t.Fatal(err)
 			}
+			out.Flush()
 		}
 	}
 }
@@ -241,6 +247,30 @@ func TestOnlyAnUrgentProofWakesAReplicaAtOnce(t *testing.T) {
 	g.run(times.ProofEvery/2 + times.ProofAgain)
 	if wait := h.r.BeforeWait(g.now); wait > times.ProofAgain {
 		t.Errorf("after a miss it waits for %d ns", wait)
+	}
+}
+
+func TestOnlyIdleShardsOfACrowdedLoopSkipProofs(t *testing.T) {
+	rounds := func(neighbours int) uint64 {
+		g := newTested(t, 0, 0)
+		g.idle, g.neighbours = true, neighbours
+		g.run(wire.Second)
+		before := g.hosts[0].out
+		g.run(90 * times.ProofEvery)
+		return g.hosts[0].out - before
+	}
+	if few, many := rounds(6), rounds(63); few != 90 || many != 10 {
+		t.Errorf("%d rounds with 7 shards, and %d with 64; want 90 and 10", few, many)
+	}
+	for idle, within := range map[bool]wire.Duration{false: wire.Second, true: 3 * wire.Second} {
+		g := newTested(t, 0, 0)
+		g.idle, g.neighbours = true, 63
+		g.run(wire.Second / 2)
+		g.idle, g.hosts[2].deaf = idle, true
+		g.run(within)
+		if g.hosts[0].faults[replica.OffloadBroadcast] == "" {
+			t.Errorf("idle: %v: no fault within %d ns", idle, within)
+		}
 	}
 }
 
