@@ -24,7 +24,11 @@ const (
 	// restTime lets followers get the last entries.
 	restTime = 250 * time.Millisecond
 	idleTime = time.Second
-	// maxWarmUps bounds the wait for leaders that never stay. The row then has a warning.
+	// settleTime is for how long the leaders must stay under load. A node with a quota takes up to
+	// three seconds to give away its next shard.
+	settleTime = 4 * time.Second
+	// maxWarmUps bounds the wait for leaders that never stay, in multiples of the calm runs. The
+	// row then has a warning.
 	maxWarmUps = 10
 )
 
@@ -100,7 +104,7 @@ func (p *Plan) cluster(ctx context.Context, nodes int, log io.Writer) (rows []Ro
 	}
 	for _, name := range p.Workloads {
 		first.Workload = name
-		row, err := afterWarmUp(func() (Row, error) {
+		row, err := afterWarmUp(p.calmRuns(), func() (Row, error) {
 			row := first
 			err := p.run(ctx, l, &row)
 			return row, err
@@ -115,16 +119,25 @@ func (p *Plan) cluster(ctx context.Context, nodes int, log io.Writer) (rows []Ro
 	return rows, nil
 }
 
-// afterWarmUp returns the run that follows the first one without a leader change. A load may move
+// calmRuns returns how many runs in a row must have no leader change before one is measured.
+func (p *Plan) calmRuns() int {
+	if p.Share == 0 {
+		return 1
+	}
+	return int((settleTime + p.For - 1) / p.For)
+}
+
+// afterWarmUp returns the run that follows so many without a leader change. A load may move
 // leadership, and the figures are those of the leaders that stay.
-func afterWarmUp(run func() (Row, error)) (Row, error) {
-	for range maxWarmUps {
+func afterWarmUp(calmRuns int, run func() (Row, error)) (Row, error) {
+	for runs, calm := 0, 0; calm < calmRuns && runs < maxWarmUps*calmRuns; runs++ {
 		row, err := run()
 		if err != nil {
 			return row, err
 		}
-		if row.Elections == 0 {
-			break
+		calm++
+		if row.Elections > 0 {
+			calm = 0
 		}
 	}
 	return run()

@@ -9,15 +9,17 @@ import (
 func TestAMeasurementFollowsARunWithoutALeaderChange(t *testing.T) {
 	for _, c := range []struct {
 		name      string
+		calmRuns  int
 		elections []int64 // of each run
 	}{
-		{"leaders that stay", []int64{0, 0}},
-		{"leaders that spread", []int64{2, 1, 0, 0}},
-		{"a change during the measurement", []int64{0, 1}},
-		{"leaders that never stay", slices.Repeat([]int64{1}, maxWarmUps+1)},
+		{"leaders that stay", 1, []int64{0, 0}},
+		{"leaders that spread", 1, []int64{2, 1, 0, 0}},
+		{"leaders that spread slowly", 2, []int64{0, 1, 0, 1, 0, 0, 0}},
+		{"a change during the measurement", 1, []int64{0, 1}},
+		{"leaders that never stay", 1, slices.Repeat([]int64{1}, maxWarmUps+1)},
 	} {
 		runs := 0
-		got, err := afterWarmUp(func() (Row, error) {
+		got, err := afterWarmUp(c.calmRuns, func() (Row, error) {
 			runs++
 			return Row{Runs: runs, Elections: c.elections[runs-1]}, nil
 		})
@@ -29,7 +31,7 @@ func TestAMeasurementFollowsARunWithoutALeaderChange(t *testing.T) {
 
 func TestAFailedWarmUpEndsAMeasurement(t *testing.T) {
 	failure, runs := errors.New("no node answers"), 0
-	_, err := afterWarmUp(func() (Row, error) {
+	_, err := afterWarmUp(1, func() (Row, error) {
 		runs++
 		return Row{}, failure
 	})

@@ -40,8 +40,8 @@ func scaleCommand() *cobra.Command {
 		Long: `Measure scale-out on one machine. A cgroup limits each node to the same small share of a
 core, so that it stands for a slow machine of its own. Each shard has three replicas, with offloads
 and "durability: sync". The data is in memory, because all nodes would share one disk. Callers and
-keys grow with the nodes. Each load runs until the leaders have stayed for a whole run, and is then
-measured.
+keys grow with the nodes. Each load runs until the leaders have stayed for four seconds, or
+without quotas for one run, and is then measured.
 
 Figures are medians of the rounds, and ratios compare with the first cluster. "busiest us" is the
 CPU time per operation of the busiest node, and "implied op/s" the throughput at which it would use
