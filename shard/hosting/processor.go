@@ -40,13 +40,14 @@ type Processor struct {
 	recent [samples]Sample
 }
 
-// Add adds a measurement, and reports whether the node was short of processor time in it.
-func (p *Processor) Add(s Sample) (short bool) {
+// Add adds a measurement, and reports whether the node is full, or has lost most of its room. Other
+// nodes must learn that at once, or they would give it shards when a load begins on their machine.
+func (p *Processor) Add(s Sample) (urgent bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	copy(p.recent[1:], p.recent[:])
 	p.recent[0] = s
-	return s.short()
+	return isFull(s.Load) || 2*s.Spare < p.recent[1].Spare
 }
 
 // HasIdleCore reports whether a further loop would get processor time.

@@ -26,7 +26,7 @@ const (
 	handoverShown = 10 * wire.Duration(time.Minute)
 )
 
-// watchProcessor measures the processor time of the node until it stops. While that is short, it
+// watchProcessor measures the processor time of the node until it stops. With urgent news it
 // wakes the keeper, which tells the replicas and may give away a shard.
 func watchProcessor(run context.Context, p *hosting.Processor, keeper chan struct{}) {
 	meter := process.ProcessorMeter{Root: os.DirFS("/")}
