@@ -144,15 +144,42 @@ func (d *deletion) deleteSome(ctx context.Context, keys []string) (rest []string
 			return deleteRead(ctx, tx, keys[:min(n, deleteFewKeys)])
 		})
 	}
-	if err == nil {
-		d.progress(done.deleted)
+	if err != nil {
+		return nil, err
 	}
-	return keys[done.passed:], err
+	d.progress(done.deleted)
+	missed, err := d.stillThere(ctx, done.unseen)
+	return slices.Concat(missed, keys[done.passed:]), err
+}
+
+// stillThere returns those of some keys that may exist, by a linearizable read.
+func (d *deletion) stillThere(ctx context.Context, keys []string) (there []string, _ error) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	k, err := d.c.read(ctx, "get", txn.ReadOptions{Linearizable: true}, keys...)
+	if hasKind(err, ErrTooLarge) {
+		return keys, nil
+	} else if err != nil {
+		return nil, err
+	}
+	defer d.c.conn.Release(k)
+	for i, key := range keys {
+		if k.Done.Values[i].Found {
+			there = append(there, key)
+		}
+	}
+	return there, nil
 }
 
 // deletedBatch says how many listed keys a transaction has passed, and how many of them it has
 // deleted.
-type deletedBatch struct{ passed, deleted int }
+type deletedBatch struct {
+	passed, deleted int
+	// unseen are the keys whose absence it has not validated, because that takes old versions. The
+	// answer may have come from a leader that was replaced.
+	unseen []string
+}
 
 // deleteScanned deletes those of some sorted keys that a scan finds, so it fetches no values. It
 // stops early if many new keys lie between them.
@@ -184,7 +211,8 @@ func deleteRead(ctx context.Context, tx *Txn, keys []string) (deletedBatch, erro
 	done := deletedBatch{passed: len(keys)}
 	for i, value := range values {
 		if value == nil {
-			tx.find(keys[i]).read = false // nothing depends on its absence, whose validation takes old versions
+			tx.find(keys[i]).read = false
+			done.unseen = append(done.unseen, keys[i])
 		} else {
 			done.deleted++
 			_ = tx.Delete(ctx, keys[i]) // the commit fails with its error

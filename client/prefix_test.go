@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"sync"
@@ -20,6 +21,43 @@ func TestDeletePrefixReadsThePresent(t *testing.T) {
 	if wrong := deletesWithoutThePast(t); wrong != "" {
 		t.Error(wrong)
 	}
+}
+
+// A leader that was replaced may lack a key, and says that it is absent.
+func TestDeletePrefixBelievesNoFormerLeader(t *testing.T) {
+	if wrong := deletesAfterAStaleRead(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+func deletesAfterAStaleRead(t *testing.T) string {
+	f, ctx := newFake(t, 1), within(t, patience)
+	db := f.open()
+	for _, key := range []string{"junk/a", "junk/b", "junk/c"} {
+		if err := db.Put(ctx, key, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var staleNonce uint64
+	f.on(0, func(g *fakeShard) {
+		g.watch = func(fr wire.Frame) {
+			var q txn.ReadRequest
+			if fr.Kind != wire.KindRead || txn.ReadRequestBody.Decode(fr.Body, &q) != nil || q.Linearizable {
+				return
+			}
+			if i := bytes.Index(fr.Body, []byte("junk/b")); i >= 0 && (staleNonce == 0 || staleNonce == q.Nonce) {
+				staleNonce = q.Nonce
+				copy(fr.Body[i:], "none/b")
+			}
+		}
+	})
+	n, err := db.DeletePrefix(ctx, "junk/")
+	f.on(0, func(g *fakeShard) { g.watch = nil })
+	left, _ := db.Scan(ctx, client.ScanOptions{Prefix: "junk/"})
+	if n != 3 || err != nil || len(left) > 0 || staleNonce == 0 {
+		return fmt.Sprintf("%d keys are deleted, and %v is left after the stale read %d: %v", n, left, staleNonce, err)
+	}
+	return ""
 }
 
 func deletesWithoutThePast(t *testing.T) (wrong string) {

@@ -10,6 +10,7 @@ import (
 
 func TestScanMutants(t *testing.T) {
 	mutant.Catch(t, "delete-reads-stale-pages", "a scenario of client", func() string { return deletesWithoutThePast(t) })
+	mutant.Catch(t, "delete-believes-absence", "a scenario of client", func() string { return deletesAfterAStaleRead(t) })
 	for _, name := range []string{"delete-follows-appender", "delete-lists-all"} {
 		mutant.Catch(t, name, "a scenario of client", func() string { return deletesBesideAppenders(t) })
 	}
