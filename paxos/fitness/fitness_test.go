@@ -174,7 +174,18 @@ var scenarios = map[string]func(*group){
 		g.iteration = 3 * ms
 		g.expect(60, 0)
 		demand(g.probes == 0, "followers have sent %d probes", g.probes)
-		g.spoil(0, 5*ms, 0)
+		g.spoil(0, 20*ms, 0)
+		g.expect(2.5, 1, "0 latency")
+	},
+	"long-iteration-hides-delay": func(g *group) {
+		g.pass(1)
+		g.spoil(0, 10*ms, 0)
+		g.each = func(*Member, *Log) {
+			g.iteration = ms / 10
+			if g.now%wire.Time(100*ms) == 0 {
+				g.iteration = 6 * ms
+			}
+		}
 		g.expect(2.5, 1, "0 latency")
 	},
 	"stalls-unmeasured": func(g *group) {

@@ -64,10 +64,12 @@ func (l *link) within(delay wire.Duration) bool {
 }
 
 // endPeriod counts an election timeout for each lost probe, about what a loss costs a client.
-func (l *link) endPeriod(election wire.Duration, busy bool) {
+// queued is the part of each round trip that was spent in loops.
+func (l *link) endPeriod(election, queued wire.Duration, busy bool) {
 	average, loss := wire.Duration(0), election
 	if l.silent++; l.answers > 0 {
-		l.silent, average, loss = 0, l.sum/l.answers, election*l.lost/(l.lost+l.answers)
+		l.silent, average, loss = 0, max(1, l.sum/l.answers-queued), election*l.lost/(l.lost+l.answers)
+		l.shortest = max(1, l.shortest-queued)
 	}
 	l.whole.add(average + loss)
 	if busy { // answers have waited in this member's socket, or have found it full
@@ -96,6 +98,7 @@ type meter struct {
 	// come in each nanosecond.
 	stalls                  float64
 	worked, stood, diskLate wire.Duration
+	queued                  wire.Duration // see Queued
 	busyUntil               wire.Time
 
 	// pausedUntil is until when a pause for the disk counts as recent.
@@ -115,11 +118,12 @@ func (m *meter) Sent(now wire.Time, probe uint64) {
 	m.probe, m.sent[probe%uint64(len(m.sent))] = probe, now
 }
 
-// Queued records that the frames of a step have waited for other replicas of the loop. A probe
-// among them waits about as long again at the other members. That is no delay of the link.
+// Queued records for how long the frames of a step have waited for the end of their iteration. A
+// probe among them waits about as long again in the loops of the other members. That is no delay of
+// the link. Only the shortest wait of a period counts, because a long one may be a stall.
 func (m *meter) Queued(step wire.Time, waited wire.Duration) {
-	if sent := &m.sent[m.probe%uint64(len(m.sent))]; *sent == step {
-		*sent = step.Add(2 * waited)
+	if m.sent[m.probe%uint64(len(m.sent))] == step {
+		m.queued = min(cmp.Or(m.queued, waited), waited)
 	}
 }
 
@@ -173,9 +177,10 @@ func (m *meter) endPeriod(now wire.Time, probes, unreached bool) (r Report, dist
 	}
 	for other := range wire.ReplicaID(m.Members) {
 		if probes && other != m.Self {
-			m.links[other].endPeriod(m.Election, busy)
+			m.links[other].endPeriod(m.Election, 2*m.queued, busy)
 		}
 	}
+	m.queued = 0
 	to := m.completing((*link).least)
 	parts := m.partsOf(to)
 	parts[Processor], parts[Clients] = m.processor.lasting(), m.clients.lasting()

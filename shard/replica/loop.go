@@ -83,7 +83,7 @@ func (l *loop) iterate() *loop {
 	ended := time.Since(processStart)
 	for _, t := range l.due {
 		l.planRead(t) // a send may have begun to probe a path
-		if len(l.due) > 1 {
+		if len(l.tasks) > 1 {
 			t.replica.fitness.Queued(now.Now, wire.Duration(ended-began))
 		}
 	}
