@@ -128,7 +128,8 @@ func (g *group) probe(m *Member) {
 	m.Queued(g.now, g.iteration)
 	for r := range id(len(g.all)) {
 		if trip, loss := g.link(m.Self, r); r != m.Self && g.rand.Float64() >= loss {
-			if m.Answered(g.now.Add(trip+2*g.iteration), r, m.probe); m.Leads {
+			m.Answered(g.now.Add(trip+2*g.iteration), r, m.probe)
+			if m.Leads {
 				g.all[r].Learn(g.now, m.Findings())
 				m.Reported(r, g.all[r].Report(g.now))
 			}
