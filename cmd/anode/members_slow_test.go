@@ -109,11 +109,13 @@ func (f *fleet) await(what string, ok func(*overview.Cluster) bool) {
 }
 
 // healthy waits until some nodes are ready, and all shards have a number of members that take part.
+// A shard is ok before that, while the latest report of a new member is older than its entry.
 func (f *fleet) healthy(nodes, replicas int) {
 	f.t.Helper()
 	f.await(fmt.Sprintf("%d nodes and %d replicas", nodes, replicas), func(c *overview.Cluster) bool {
 		return c.OK && len(c.Nodes) == nodes && !slices.ContainsFunc(c.Shards, func(s overview.Shard) bool {
-			return s.State != overview.OK || len(s.Replicas) != replicas || s.Change != nil
+			absent := slices.ContainsFunc(s.Replicas, func(r overview.Replica) bool { return !r.TakesPart() })
+			return s.State != overview.OK || len(s.Replicas) != replicas || s.Change != nil || absent
 		})
 	})
 }
