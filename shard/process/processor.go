@@ -13,9 +13,8 @@ import (
 const (
 	// clockTick is the unit of the times in /proc/stat.
 	clockTick = 10 * time.Millisecond
-	// A process has a limit that it cannot see if its threads wait longer than they run, and for
-	// more than leastWait, while more than leastIdle is idle. Both are in cores.
-	leastWait, leastIdle = 0.5, 0.4
+	// These bounds of [Cores.limited] are in cores.
+	leastWait, clearlyIdle, hardlyIdle = 0.5, 0.4, 0.1
 )
 
 // Cores describes the processor time of a process during some time, in cores.
@@ -24,6 +23,13 @@ type Cores struct {
 	Limit, Used, Spare float64
 	// Waited is for how long its threads were ready, and did not run.
 	Waited float64
+}
+
+// limited reports whether the process is at a limit that it may not see, as in a container that
+// lacks the cgroup with the quota. Its threads then wait longer than they run, although processors
+// are idle. The longer they wait, the less idle time proves that.
+func (c Cores) limited(idle float64) bool {
+	return c.Waited > max(c.Used, leastWait) && idle > max(clearlyIdle*c.Used/c.Waited, hardlyIdle)
 }
 
 // ProcessorMeter measures [Cores]. One goroutine uses it.
@@ -49,8 +55,8 @@ func (m *ProcessorMeter) Measure(now time.Time, used time.Duration, threads int)
 	c.Limit, c.Used = min(float64(min(threads, processors)), quota(m.Root)), (used-before.used).Seconds()/length
 	c.Waited = (m.waited - before.waited).Seconds() / length
 	unused := (idle - before.idle).Seconds() / length
-	if c.Waited > max(c.Used, leastWait) && unused > leastIdle {
-		c.Limit = c.Used // as in a container that lacks the cgroup with the quota
+	if c.limited(unused) {
+		c.Limit = c.Used
 	}
 	c.Spare = max(0, min(c.Limit-c.Used, unused))
 	return c, true

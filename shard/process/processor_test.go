@@ -53,3 +53,20 @@ func TestSpareProcessorTime(t *testing.T) {
 		}
 	}
 }
+
+func TestHiddenQuotaOnABusyMachine(t *testing.T) {
+	for name, c := range map[string]struct {
+		used, waited, idle float64
+		want               bool
+	}{
+		"a small quota, and the machine is nearly full": {0.08, 0.9, 0.2, true},
+		"a large quota, and the machine has room":       {0.45, 0.55, 0.5, true},
+		"a load in bursts":                              {0.5, 0.6, 0.2, false},
+		"a full machine":                                {0.08, 0.9, 0.05, false},
+		"a nearly idle node":                            {0.02, 0.2, 1, false},
+	} {
+		if got := (Cores{Used: c.used, Waited: c.waited}).limited(c.idle); got != c.want {
+			t.Errorf("%s: limited is %v", name, got)
+		}
+	}
+}
