@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"errors"
 	"math/big"
 	"os"
 	"path/filepath"
@@ -15,7 +16,7 @@ import (
 const modulePath = "github.com/anodekv/anode"
 
 // publicPackages are the packages whose names are promised. All others may change.
-var publicPackages = []string{"client", "client/lock", "client/anodetest", "client/otel"}
+var publicPackages = []string{"client", "client/lock", "client/tuple", "client/anodetest", "client/otel"}
 
 // The exported names of the public packages keep their meaning.
 func TestGoAPI(t *testing.T) {
@@ -24,6 +25,9 @@ func TestGoAPI(t *testing.T) {
 		t.Fatal("APIDIFF does not name the program apidiff: run `make compat`")
 	}
 	for _, dir := range publicPackages {
+		if _, err := os.Stat(filepath.Join(released(t).source, dir)); errors.Is(err, os.ErrNotExist) {
+			continue // it is newer than the release
+		}
 		changes, err := output(".", os.Getenv("APIDIFF"), "-incompatible", exportAPI(t, released(t), dir), exportAPI(t, current(t), dir))
 		if err != nil {
 			t.Fatal(err)

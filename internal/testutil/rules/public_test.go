@@ -16,7 +16,7 @@ import (
 // module that a program can reach through their functions, methods and fields. client/otel
 // is another module, and uses only package client.
 func TestPublicTypesCanBeNamed(t *testing.T) {
-	public := compiled(t, "client", "client/lock", "client/anodetest")
+	public := compiled(t, "client", "client/lock", "client/tuple", "client/anodetest")
 	r := reach{from: map[*types.Named]string{}}
 	named := map[types.Type]bool{}
 	for _, p := range public {
