@@ -55,7 +55,9 @@
 //
 // [Txn.Scan] returns the keys of a range in order, from all shards. [Client.Snapshot] shows all
 // keys at one timestamp and never conflicts with writers, so it suits long scans.
-// [Client.SnapshotAt] shows them at a recent time of day.
+// [Client.SnapshotAt] shows them at a recent time of day. Transactions and snapshots have the same
+// reads, which [Reader] lists. [Client.Walk] changes a large range in batches. Package tuple makes
+// keys that sort by their parts.
 //
 // # Watches
 //

@@ -21,13 +21,7 @@ func (c *Client) Lookup(ctx context.Context, key string) (Pair, error) {
 	if err := c.checkKey("get", key); err != nil {
 		return Pair{}, err
 	}
-	return lookUp(ctx, c, txn.ReadOptions{Linearizable: true}, key)
-}
-
-// lookUp reads one key with its version, apart from any transaction.
-func lookUp(ctx context.Context, c *Client, how txn.ReadOptions, key string) (Pair, error) {
-	how.Versions = true
-	k, err := c.read(ctx, "get", how, key)
+	k, err := c.read(ctx, "get", txn.ReadOptions{Linearizable: true, Versions: true}, key)
 	if err != nil {
 		return Pair{}, err
 	}
@@ -41,13 +35,12 @@ func lookUp(ctx context.Context, c *Client, how txn.ReadOptions, key string) (Pa
 
 // Lookup is [Snapshot.Get] that also returns the version and the expiry that the key had.
 func (s *Snapshot) Lookup(ctx context.Context, key string) (Pair, error) {
-	t := s.begin()
-	defer t.releaseVersions()
-	pair, err := t.Lookup(ctx, key)
-	if err == nil || hasKind(err, ErrNotFound) {
-		s.used()
-	}
-	return pair, err
+	return onlyPair(s.LookupAll(ctx, key))
+}
+
+// LookupAll is [Snapshot.Lookup] for several keys. See [Txn.LookupAll] for its result.
+func (s *Snapshot) LookupAll(ctx context.Context, keys ...string) ([]Pair, error) {
+	return readSnapshot(s, func(t *Txn) ([]Pair, error) { return t.LookupAll(ctx, keys...) })
 }
 
 // Lookup is [Txn.Get] that also returns the key's version and expiry. If the transaction has
@@ -56,17 +49,40 @@ func (s *Snapshot) Lookup(ctx context.Context, key string) (Pair, error) {
 // From its first Lookup on, all reads of a transaction fetch versions. For a key that it has read
 // earlier, Lookup asks the shard again, and fails with [ErrConflict] if the value has changed.
 func (t *Txn) Lookup(ctx context.Context, key string) (Pair, error) {
-	t.looksUp = true
-	expires, err := t.Expires(ctx, key)
-	if err == nil && !t.find(key).written {
-		err = t.fetchVersion(ctx, key)
-	}
-	if err != nil {
+	return onlyPair(t.LookupAll(ctx, key))
+}
+
+// onlyPair turns the result of a LookupAll of one key into that of a Lookup.
+func onlyPair(pairs []Pair, err error) (Pair, error) {
+	switch {
+	case err != nil:
 		return Pair{}, err
+	case pairs[0].Value == nil:
+		return Pair{}, newError("get", pairs[0].Key, ErrNotFound, nil)
 	}
-	e := t.find(key)
-	value, _, _ := e.now()
-	return Pair{Key: key, Value: value, Expires: expires, Version: e.shownVersion(nil, false)}, nil
+	return pairs[0], nil
+}
+
+// LookupAll is [Txn.Lookup] for several keys, in the same order. It asks all shards at once. A key
+// that does not exist has the value nil and the version 0.
+func (t *Txn) LookupAll(ctx context.Context, keys ...string) ([]Pair, error) {
+	t.looksUp = true
+	values, err := t.GetAll(ctx, keys...)
+	if err != nil {
+		return nil, err
+	}
+	written := func(key string) bool { return t.find(key).written }
+	if err := t.fetchVersions(ctx, slices.DeleteFunc(slices.Clone(keys), written)); err != nil {
+		return nil, err
+	}
+	pairs := make([]Pair, len(keys))
+	for i, key := range keys {
+		pairs[i] = Pair{Key: key, Value: values[i]}
+		if e := t.find(key); values[i] != nil {
+			pairs[i].Expires, pairs[i].Version = t.expires(e), e.shownVersion(nil, false)
+		}
+	}
+	return pairs, nil
 }
 
 // fetchStored reads what keys hold at the shards, whatever the transaction has written to them. A
@@ -82,42 +98,69 @@ func (t *Txn) fetchStored(ctx context.Context, keys []string, versions bool) ([]
 			return nil, err
 		}
 	}
+	if versions {
+		if err := t.fetchVersions(ctx, keys); err != nil {
+			return nil, err
+		}
+	}
 	pairs := make([]Pair, len(keys))
 	for i, key := range keys {
-		if versions {
-			err := t.fetchVersion(ctx, key)
-			if err != nil {
-				return nil, err
-			}
-		}
 		e := t.find(key)
 		pairs[i] = Pair{Key: key, Value: valueOrNil(e.value, e.found), Version: e.version}
 	}
 	return pairs, nil
 }
 
-// fetchVersion gets the version of a value that the transaction has read, if it came without one.
-// The version belongs to that read if the key has not changed since, so the read must be validated.
-func (t *Txn) fetchVersion(ctx context.Context, key string) error {
-	e := t.find(key)
-	switch e.needsVersion = true; {
-	case e.uncommitted:
-		return uncommittedConflict()
-	case !e.found || e.version != 0:
-		return nil
+// fetchVersions gets the versions of values that the transaction has read, if they came without
+// one. A version belongs to such a read if the key has not changed since, so the read must be
+// validated.
+func (t *Txn) fetchVersions(ctx context.Context, keys []string) error {
+	var lacking []string
+	for _, key := range keys {
+		e := t.find(key)
+		switch e.needsVersion = true; {
+		case e.uncommitted:
+			return uncommittedConflict()
+		case e.found && e.version == 0:
+			t.distrust(e)
+			lacking = append(lacking, key)
+		}
 	}
-	t.distrust(e)
+	for part := range slices.Chunk(lacking, txn.MaxReadKeys) {
+		if err := t.readVersions(ctx, part); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readVersions reads keys again for their versions. If their values do not fit into one answer, it
+// reads each half by itself.
+func (t *Txn) readVersions(ctx context.Context, keys []string) error {
 	o := t.contention.turn
-	defer o.resume(o.pause())
-	now, err := lookUp(ctx, t.c, txn.ReadOptions{Linearizable: t.at == 0, Time: t.at, TimeOfDay: t.timeOfDay, Turn: o.rank()}, key)
-	switch {
-	case hasKind(err, ErrNotFound), err == nil && !bytes.Equal(now.Value, e.value):
-		return newError("get", key, ErrConflict, nil)
-	case err != nil:
-		t.failed = err
+	paused := o.pause()
+	how := txn.ReadOptions{Versions: true, Linearizable: t.at == 0, Time: t.at, TimeOfDay: t.timeOfDay, Turn: o.rank()}
+	k, err := t.c.read(ctx, "get", how, keys...)
+	o.resume(paused)
+	if half := len(keys) / 2; half > 0 && hasKind(err, ErrTooLarge) {
+		if err := t.readVersions(ctx, keys[:half]); err != nil {
+			return err
+		}
+		return t.readVersions(ctx, keys[half:])
 	}
-	e.version = now.Version
-	return err
+	if err != nil {
+		t.failed = err
+		return err
+	}
+	defer t.c.conn.Release(k)
+	for i, key := range keys {
+		now, e := &k.Done.Values[i], t.find(key)
+		if !now.Found || !bytes.Equal(now.Value, e.value) {
+			return newError("get", key, ErrConflict, nil)
+		}
+		e.version = Version(now.Version)
+	}
+	return nil
 }
 
 // shownVersion returns the version of what a known key holds from the transaction's point of view.

@@ -26,7 +26,7 @@ type Op struct {
 	//	get, put, delete, cas       read or write keys
 	//	update, view                the functions of the same name; view also GetMulti of several keys
 	//	scan, count, snapshot       the functions of the same name
-	//	outcome, now                the functions of the same name
+	//	outcome, now, walk          the functions of the same name
 	//	commit                      a transaction ends
 	//	page                        a scan or a count reads its next part
 	//	lock                        the wait for a lock, whose name is the key

@@ -18,7 +18,7 @@ import (
 // with its name as its value.
 var queryScenarios = map[string]func(ctx context.Context, db *client.Client, tx *client.Txn) (wrong string){
 	"count-is-not-validated": func(ctx context.Context, db *client.Client, tx *client.Txn) string {
-		n, counted, err := extra.Of(tx).Count(ctx, client.ScanOptions{Start: "k3", End: "k7"})
+		n, counted, err := extra.Of(tx).CountUntouched(ctx, client.ScanOptions{Start: "k3", End: "k7"})
 		if err = errors.Join(err, db.Put(ctx, "k35", nil)); n != 4 || !counted || err != nil {
 			return fmt.Sprint("counted ", n, counted, err)
 		}
@@ -53,7 +53,7 @@ func wantConflict(err error) string {
 }
 
 func wantNoCount(ctx context.Context, tx *client.Txn, before error) string {
-	n, counted, err := extra.Of(tx).Count(ctx, client.ScanOptions{Prefix: "k"})
+	n, counted, err := extra.Of(tx).CountUntouched(ctx, client.ScanOptions{Prefix: "k"})
 	if err = errors.Join(before, err); counted || err != nil {
 		return fmt.Sprint("counted ", n, err)
 	}

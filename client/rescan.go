@@ -171,15 +171,10 @@ func (p *scanPart) keepRange() {
 
 // passedRange returns the part of its range that a cursor has passed.
 func (c *cursor) passedRange() keyRange {
-	r := rangeOf(c)
-	switch {
-	case c.ended:
-	case c.reverse:
-		r.start = c.last
-	default:
-		r.end = c.last + "\x00"
+	if c.ended {
+		return rangeOf(c)
 	}
-	return r
+	return rangeOf(c).through(c.last, c.reverse)
 }
 
 // noEnd is above all keys and bounds.
@@ -193,6 +188,14 @@ func rangeOf(cur *cursor) keyRange {
 		return keyRange{cur.start, noEnd}
 	}
 	return keyRange{cur.start, cur.end}
+}
+
+// through returns the part of the range that a scan has passed when it has returned a key.
+func (r keyRange) through(key string, reverse bool) keyRange {
+	if reverse {
+		return keyRange{key, r.end}
+	}
+	return keyRange{r.start, key + "\x00"}
 }
 
 // after returns what a scan of the range has left after its first part.

@@ -14,6 +14,10 @@ type ScanOptions struct {
 	// Prefix selects the keys that begin with it. Start and End select those that are not below
 	// Start and are below End. Empty fields select all keys.
 	Prefix, Start, End string
+	// After continues a scan: it selects the keys that follow it in the scan's direction. That key
+	// need not exist. For the next page, pass the last key of a page. For the page before it, pass
+	// its first key, and turn Reverse around.
+	After string
 	// Limit is the maximum number of keys. Zero means no limit.
 	Limit int
 	// Reverse returns the keys in descending order.

@@ -3,6 +3,8 @@
 package client_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/anodekv/anode/internal/testutil/mutant"
@@ -29,5 +31,13 @@ func TestQueryMutants(t *testing.T) {
 	}
 	for _, name := range []string{"merge-passes-next-page", "reverse-merge-passes-next-page"} {
 		mutant.Catch(t, name, "a scenario of client", func() string { return mergesUnevenShards(t) })
+	}
+}
+
+func TestMutantsOfReadersAndWalks(t *testing.T) {
+	for _, s := range slices.Concat(readerScenes, walkScenes) {
+		for name := range strings.FieldsSeq(s.mutants) {
+			mutant.Catch(t, name, "a scenario of client", func() string { return playScene(t, s.play) })
+		}
 	}
 }

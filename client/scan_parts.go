@@ -60,12 +60,17 @@ func (t *Txn) firstKeys(ctx context.Context, opts ScanOptions, r keyRange, n int
 		return r, err
 	}
 	cur.turn = t.contention.turn
+	return cur.skip(ctx, n)
+}
+
+// skip passes up to n keys, and returns the part of its range that the cursor has passed.
+func (c *cursor) skip(ctx context.Context, n int) (keyRange, error) {
 	for range n {
-		pair, err := cur.peek(ctx)
+		pair, err := c.peek(ctx)
 		if pair == nil {
-			return r, err
+			return rangeOf(c), err
 		}
-		cur.pass(string(pair.Key))
+		c.pass(string(pair.Key))
 	}
-	return cur.passedRange(), nil
+	return c.passedRange(), nil
 }

@@ -179,13 +179,26 @@ func (s *Snapshot) Get(ctx context.Context, key string) ([]byte, error) {
 // GetAll returns the values of several keys, in the same order. The value of a key that did not
 // exist is nil.
 func (s *Snapshot) GetAll(ctx context.Context, keys ...string) ([][]byte, error) {
+	return readSnapshot(s, func(t *Txn) ([][]byte, error) { return t.GetAll(ctx, keys...) })
+}
+
+// Count returns how many keys [Snapshot.Scan] would return. See [Txn.Count] for what it costs.
+func (s *Snapshot) Count(ctx context.Context, of ScanOptions) (int64, error) {
+	return readSnapshot(s, func(t *Txn) (int64, error) {
+		t.keepVersions(conn.AllShards)
+		return t.Count(ctx, of)
+	})
+}
+
+// readSnapshot makes one read of a snapshot.
+func readSnapshot[T any](s *Snapshot, read func(*Txn) (T, error)) (T, error) {
 	t := s.begin()
 	defer t.releaseVersions()
-	values, err := t.GetAll(ctx, keys...)
+	result, err := read(t)
 	if err == nil {
 		s.used()
 	}
-	return values, err
+	return result, err
 }
 
 // used keeps the versions of the snapshot until it counts as forgotten.

@@ -81,7 +81,7 @@ func checkCovered(t *testing.T, via string, names []string) {
 
 func TestEachCallOfTheClientHasARow(t *testing.T) {
 	var names []string
-	for _, dir := range []string{"../../client", "../../client/lock"} {
+	for _, dir := range []string{"../../client", "../../client/lock", "../../client/tuple"} {
 		paths, _ := filepath.Glob(dir + "/*.go")
 		for _, path := range slices.DeleteFunc(paths, func(p string) bool { return strings.HasSuffix(p, "_test.go") }) {
 			file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)

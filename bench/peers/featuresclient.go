@@ -10,6 +10,7 @@ import (
 
 	anode "github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/lock"
+	"github.com/anodekv/anode/client/tuple"
 )
 
 // call is an operation of the Go client. All callers share one client.
@@ -71,6 +72,19 @@ var clientRows = []clientRow{
 	})},
 	{texts.small(), featureCallers, "Client.Count of 100", "KEYS $pattern", calling(func(c call) error { return errOf(c.db.Count(c.ctx, c.prefix())) })},
 	{texts.small(), 1, "Client.Count of 10240", "KEYS string-small/*", calling(func(c call) error { return errOf(c.db.Count(c.ctx, c.data.name)) })},
+	{texts.small(), 1, "Client.Walk of 10240, Txn.Put of each", "MGET 10240*$any ; MSET 10240*$any,$value", calling(func(c call) error {
+		return errOf(c.db.Walk(c.ctx, anode.ScanOptions{Prefix: c.data.name}, func(ctx context.Context, tx *anode.Txn, batch []anode.Pair) (err error) {
+			for _, pair := range batch {
+				err = cmp.Or(err, tx.Put(ctx, pair.Key, pair.Value))
+			}
+			return err
+		}))
+	})},
+	{texts.small(), featureCallers, "tuple.Pack, tuple.Unpack, Client.Put", "SET $tmp $value", calling(func(c call) error {
+		var name string
+		key := tuple.Pack(c.key, time.Time{}, 1)
+		return cmp.Or(tuple.Unpack(key, &name, nil, nil), c.db.Put(c.ctx, c.tmp, []byte(key)))
+	})},
 	{texts.small(), 1, "Txn.Put of 1000 ; Client.DeletePrefix", "SELECT 2 & MSET 1000*$new,$value ; FLUSHDB", calling(func(c call) error {
 		return cmp.Or(c.putAll(1000, func(i int) string { return c.tmp + strconv.Itoa(i) }), errOf(c.db.DeletePrefix(c.ctx, c.tmp)))
 	})},
@@ -115,6 +129,12 @@ var clientRows = []clientRow{
 	{texts, featureCallers, "Txn.Scan of 100", "MGET 100*$any", viewing(func(c call, tx *anode.Txn) error {
 		return drain(tx.Scan(c.ctx, anode.ScanOptions{Prefix: c.prefix()}))
 	})},
+	{texts, featureCallers, "Txn.LookupAll of 10", "MGET 10*$any", viewing(func(c call, tx *anode.Txn) error {
+		return errOf(tx.LookupAll(c.ctx, c.keys(10)...))
+	})},
+	{texts.small(), featureCallers, "Txn.Count of 100", "KEYS $pattern", viewing(func(c call, tx *anode.Txn) error {
+		return errOf(tx.Count(c.ctx, anode.ScanOptions{Prefix: c.prefix()}))
+	})},
 
 	{texts.small(), featureCallers, "Client.Snapshot ; Snapshot.Get ; Snapshot.Lookup ; Snapshot.GetAll of 10", "GET $key ; GET $any ; MGET 10*$any", calling(func(c call) error {
 		s, err := c.db.Snapshot(c.ctx)
@@ -122,6 +142,13 @@ var clientRows = []clientRow{
 			return err
 		}
 		return cmp.Or(errOf(s.Get(c.ctx, c.key)), errOf(s.Lookup(c.ctx, c.anyKey())), errOf(s.GetAll(c.ctx, c.keys(10)...)))
+	})},
+	{texts.small(), featureCallers, "Client.Snapshot ; Snapshot.LookupAll of 10 ; Snapshot.Count of 100", "MGET 10*$any ; KEYS $pattern", calling(func(c call) error {
+		s, err := c.db.Snapshot(c.ctx)
+		if err != nil {
+			return err
+		}
+		return cmp.Or(errOf(s.LookupAll(c.ctx, c.keys(10)...)), errOf(s.Count(c.ctx, anode.ScanOptions{Prefix: c.prefix()})))
 	})},
 	{texts, featureCallers, "Client.Now, Client.SnapshotAt, Snapshot.Scan of 100", "MGET 100*$any", calling(func(c call) error {
 		now, err := c.db.Now(c.ctx)

@@ -36,6 +36,7 @@ type Query struct {
 	// Scan takes a client.ScanOptions, which has the same underlying type.
 	Scan struct {
 		Prefix, Start, End string
+		After              string
 		Limit              int
 		Reverse            bool
 		KeysOnly           bool

@@ -239,7 +239,7 @@ func (t Tx) countMember(ctx context.Context) error {
 	key := t.w.anyMember()
 	prefix := key[:strings.LastIndex(key, "/")+1]
 	t.Record.Used(Use{Kind: UseScan, Prefix: prefix})
-	n, counted, err := extra.Of(t.Txn).Count(ctx, client.ScanOptions{Prefix: prefix, Start: key, End: key + "\x00"})
+	n, counted, err := extra.Of(t.Txn).CountUntouched(ctx, client.ScanOptions{Prefix: prefix, Start: key, End: key + "\x00"})
 	if counted && n == 0 {
 		t.Record.Op(check.Read(key, check.Absent))
 	}

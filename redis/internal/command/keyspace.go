@@ -177,7 +177,7 @@ func dbsize(c *call) {
 		c.w.Int(total)
 		return
 	}
-	total, counted, err := extra.Of(c.tx).Count(c.ctx, wholeDatabase(c.db))
+	total, counted, err := extra.Of(c.tx).CountUntouched(c.ctx, wholeDatabase(c.db))
 	check(err)
 	if !counted {
 		for range c.keyspace("", client.ScanOptions{KeysOnly: true}) {

@@ -69,7 +69,7 @@ func (z sortedSet) countAtShard(in interval) (n int64, counted bool) {
 	}
 	of := z.rangeOf(in.start, in.end, false, 0)
 	z.c.rehearseScan(extra.Query{Scan: of, Counts: true})
-	n, counted, err := extra.Of(z.c.tx).Count(z.c.ctx, of)
+	n, counted, err := extra.Of(z.c.tx).CountUntouched(z.c.ctx, of)
 	check(err)
 	return n, counted
 }
