@@ -11,7 +11,6 @@ require (
 	github.com/coreos/go-systemd/v22 v22.7.0
 	github.com/dchest/siphash v1.2.3
 	github.com/flynn/noise v1.1.0
-	github.com/google/orderedcode v0.0.1
 	github.com/hashicorp/go-msgpack/v2 v2.1.5
 	github.com/hbollon/go-edlib v1.8.0
 	github.com/prometheus/client_golang v1.25.0

@@ -1,10 +1,12 @@
-// Shop is a small service: orders with an index, a rate limit, a queue with redelivery, and an
+// Shop is a small service: orders with indexes, a rate limit, a queue with redelivery, and an
 // elected worker. docs/modelling.md explains it. Any number of its processes can run. They find the
 // cluster by ANODE_SERVERS and ANODE_KEY_FILE:
 //
 //	go run ./examples/shop -listen localhost:8080
-//	curl -X PUT 'localhost:8080/customers/ann/orders/1?item=tea'
-//	curl localhost:8080/customers/ann/orders
+//	curl -X PUT 'localhost:8080/customers/ann/orders/1?item=tea&voucher=welcome'
+//	curl localhost:8080/by-customer/ann
+//	curl -G localhost:8080/by-item/tea -d reverse --data-urlencode after=PLACE
+//	curl -X POST localhost:8080/backfill
 //	curl localhost:8080/reporter
 package main
 
@@ -81,8 +83,8 @@ func run(running context.Context, db *client.Client, listen string) error {
 func (s *shop) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("PUT /customers/{customer}/orders/{id}", answer(func(ctx context.Context, r *http.Request) (any, error) {
-		o := order{ID: r.PathValue("id"), Customer: r.PathValue("customer"), Item: r.FormValue("item")}
-		if o.Item == "" || !utf8.ValidString(o.ID+" "+o.Customer+" "+o.Item) { // JSON would change it
+		o := order{ID: r.PathValue("id"), Customer: r.PathValue("customer"), Item: r.FormValue("item"), Voucher: r.FormValue("voucher")}
+		if o.Item == "" || !utf8.ValidString(o.ID+" "+o.Customer+" "+o.Item+" "+o.Voucher) { // JSON would change it
 			return nil, fmt.Errorf("%w: an order needs an item, and must be in UTF-8", client.ErrInvalid)
 		}
 		if err := s.admit(ctx, o.Customer); errors.Is(err, errTooMany) && s.checkRepeated(ctx, o) == nil {
@@ -92,8 +94,16 @@ func (s *shop) routes() http.Handler {
 		}
 		return o.ID, s.place(ctx, o)
 	}))
-	mux.Handle("GET /customers/{customer}/orders", answer(func(ctx context.Context, r *http.Request) (any, error) {
-		return s.ordersOf(ctx, r.PathValue("customer"))
+	for _, index := range []string{"by-customer", "by-item"} {
+		mux.Handle("GET /"+index+"/{name}", answer(func(ctx context.Context, r *http.Request) (any, error) {
+			query := r.URL.Query()
+			return client.ViewValue(ctx, s.db, func(ctx context.Context, tx *client.Txn) (page, error) {
+				return s.pageOf(ctx, tx, s.key(index, r.PathValue("name")), query.Get("after"), query.Has("reverse"))
+			})
+		}))
+	}
+	mux.Handle("POST /backfill", answer(func(ctx context.Context, _ *http.Request) (any, error) {
+		return "done", s.indexItems(ctx)
 	}))
 	mux.Handle("GET /reporter", answer(func(ctx context.Context, _ *http.Request) (any, error) {
 		return lock.Leader(ctx, s.db, "lock/"+s.prefix)
@@ -111,7 +121,7 @@ func answer(handle func(context.Context, *http.Request) (any, error)) http.Handl
 			_ = json.NewEncoder(w).Encode(result) // it fails only if the customer has left
 		case errors.Is(err, errTooMany):
 			http.Error(w, err.Error(), http.StatusTooManyRequests)
-		case errors.Is(err, errOtherID):
+		case errors.Is(err, errTaken):
 			http.Error(w, err.Error(), http.StatusConflict)
 		case errors.Is(err, client.ErrInvalid), errors.Is(err, client.ErrTooLarge):
 			http.Error(w, err.Error(), http.StatusBadRequest)

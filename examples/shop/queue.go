@@ -55,7 +55,7 @@ func (w *worker) due(ctx context.Context) (now time.Time, jobs []client.Pair, er
 	if time.Now().After(w.rewind) {
 		w.start, w.rewind = w.key("job"), time.Now().Add(time.Second)
 	}
-	jobs, err = w.db.Scan(ctx, client.ScanOptions{Start: w.start, End: w.key("job", now.UnixNano()), Limit: choices})
+	jobs, err = w.db.Scan(ctx, client.ScanOptions{Start: w.start, End: w.key("job", now), Limit: choices})
 	if len(jobs) > 0 {
 		w.start = jobs[0].Key
 	}
@@ -67,7 +67,7 @@ func (w *worker) do(ctx context.Context, now time.Time, job client.Pair) error {
 	ctx, cancel := context.WithTimeout(ctx, w.redelivery)
 	defer cancel()
 	id := string(job.Value)
-	taken := w.key("job", now.Add(w.redelivery).UnixNano(), id)
+	taken := w.key("job", now.Add(w.redelivery), id)
 	err := w.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
 		return errors.Join(tx.CompareAndSwap(ctx, job.Key, job.Value, nil), tx.Put(ctx, taken, job.Value))
 	})

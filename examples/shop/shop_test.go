@@ -2,10 +2,14 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
+	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -46,6 +50,26 @@ func (s *testShop) request(ctx context.Context, method, path string, want int) s
 	return w.Body.String()
 }
 
+func (s *testShop) page(path string) (p page) {
+	s.t.Helper()
+	if err := json.Unmarshal([]byte(s.request(s.ctx, "GET", path, http.StatusOK)), &p); err != nil {
+		s.t.Fatal(err)
+	}
+	return p
+}
+
+func (s *testShop) orders(p page) (all []order) {
+	s.t.Helper()
+	for _, l := range p.Orders {
+		o, err := decode(l.Order, nil)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		all = append(all, o)
+	}
+	return all
+}
+
 func (s *testShop) eventually(what string, holds func() bool) {
 	s.t.Helper()
 	for !holds() {
@@ -84,8 +108,87 @@ func TestOrdersAreFoundByTheirCustomer(t *testing.T) {
 	}
 	s.request(s.ctx, "PUT", "/customers/bob/orders/1?item=tea", http.StatusConflict)
 	s.request(s.ctx, "PUT", "/customers/bob/orders/4", http.StatusBadRequest)
-	if got := s.request(s.ctx, "GET", "/customers/ann/orders", http.StatusOK); got != `[{"ID":"1","Customer":"ann","Item":"tea","Shipped":false}]`+"\n" {
-		t.Error(got)
+	if p := s.page("/by-customer/ann"); p.Total != 1 || !slices.Equal(s.orders(p), []order{{ID: "1", Customer: "ann", Item: "tea"}}) {
+		t.Error(p)
+	}
+}
+
+func TestOnlyOneOrderGetsAVoucher(t *testing.T) {
+	s := newTestShop(t)
+	results := make([]error, 8)
+	for i := range results {
+		s.Go(func() { results[i] = s.place(s.ctx, order{ID: fmt.Sprint(i), Customer: "ann", Voucher: "welcome"}) })
+	}
+	s.Wait()
+	placed := s.orders(s.page("/by-customer/ann"))
+	if refused := slices.DeleteFunc(results, func(err error) bool { return !errors.Is(err, errTaken) }); len(placed) != 1 || len(refused) != 7 {
+		t.Fatalf("placed %v, refused %v", placed, refused)
+	}
+	if err := s.place(s.ctx, placed[0]); err != nil {
+		t.Errorf("the retry of that order: %v", err)
+	}
+}
+
+func TestPagesGoInBothDirections(t *testing.T) {
+	const orders = 2*ordersPerPage + 5
+	s := newTestShop(t)
+	s.placeOrders(orders)
+	var pages []page
+	seen := map[string]bool{}
+	for p := s.page("/by-customer/ann"); p.Orders != nil; p = s.page("/by-customer/ann?after=" + url.QueryEscape(p.Last)) {
+		for _, o := range s.orders(p) {
+			seen[o.ID] = true
+		}
+		pages = append(pages, p)
+	}
+	if len(pages) != 3 || len(seen) != orders || pages[2].Total != orders {
+		t.Fatalf("%d pages have %d orders", len(pages), len(seen))
+	}
+	before := s.page("/by-customer/ann?reverse&after=" + url.QueryEscape(pages[2].First))
+	if slices.Reverse(before.Orders); !reflect.DeepEqual(before.Orders, pages[1].Orders) {
+		t.Errorf("the page before the last one is %v", s.orders(before))
+	}
+	stored, err := s.db.Lookup(s.ctx, s.key("order", s.orders(before)[0].ID))
+	if err != nil || before.Orders[0].ETag != stored.Version {
+		t.Errorf("the ETag is %d, and the version %d: %v", before.Orders[0].ETag, stored.Version, err)
+	}
+}
+
+// A damaged record stops the backfill in its last batch. Its second run shares the orders with
+// workers, and with new ones.
+func TestABackfillIsResumedBesideWriters(t *testing.T) {
+	const old, recent = 600, 20
+	s := newTestShop(t)
+	store := func(ctx context.Context, tx *client.Txn) (err error) {
+		for i := range old {
+			record, _ := json.Marshal(order{ID: fmt.Sprint("old", i), Item: "tea"})
+			err = errors.Join(err, tx.Put(ctx, s.key("order", fmt.Sprint("old", i)), record))
+		}
+		return err
+	}
+	if err := errors.Join(s.db.Update(s.ctx, store), s.db.Put(s.ctx, s.key("order", "z"), nil)); err != nil {
+		t.Fatal(err)
+	}
+	err := s.indexItems(s.ctx)
+	if n := s.page("/by-item/tea").Total; err == nil || n == 0 || n >= old {
+		t.Fatalf("the first run has added %d orders: %v", n, err)
+	}
+	// The second run would fail at the first record, if it began there.
+	if err := errors.Join(s.db.Delete(s.ctx, s.key("order", "z")), s.db.Put(s.ctx, s.key("order", ""), nil)); err != nil {
+		t.Fatal(err)
+	}
+	s.hire(2, func(context.Context, string) error { return nil })
+	s.Go(func() {
+		for i := range recent {
+			_ = s.place(s.ctx, order{ID: fmt.Sprint("old99+", i), Item: "tea"}) // the count below shows a failure
+		}
+	})
+	if err := s.indexItems(s.ctx); err != nil {
+		t.Fatal(err)
+	}
+	s.request(s.ctx, "POST", "/backfill", http.StatusOK)
+	if s.awaitCount("shipped", recent); s.page("/by-item/tea").Total != old+recent {
+		t.Errorf("the index has %d orders", s.page("/by-item/tea").Total)
 	}
 }
 
@@ -134,17 +237,17 @@ func TestAllOrdersAreShippedAndReportedAfterAnOutage(t *testing.T) {
 		return nil
 	})
 	end := <-outage
-	s.request(within(t, 2*s.redelivery), "GET", "/customers/ann/orders", http.StatusServiceUnavailable)
+	s.request(within(t, 2*s.redelivery), "GET", "/by-customer/ann", http.StatusServiceUnavailable)
 	end()
 	s.awaitCount("reported", orders)
-	all, err := s.ordersOf(s.ctx, "ann")
+	all := s.orders(s.page("/by-customer/ann"))
 	for _, o := range all {
 		if !o.Shipped {
 			t.Errorf("%v is not shipped", o)
 		}
 	}
 	if len(all) != orders {
-		t.Errorf("%d orders: %v", len(all), err)
+		t.Errorf("%d orders", len(all))
 	}
 }
 
@@ -173,13 +276,13 @@ func TestAJobThatCommitsLateIsFound(t *testing.T) {
 		}
 		return string(jobs[0].Value)
 	}
-	if err := s.db.Put(s.ctx, s.key("job", int64(2), "prompt"), []byte("prompt")); err != nil {
+	if err := s.db.Put(s.ctx, s.key("job", time.Unix(2, 0), "prompt"), []byte("prompt")); err != nil {
 		t.Fatal(err)
 	}
 	if got := first(); got != "prompt" {
 		t.Fatalf("the first job is %q", got)
 	}
-	if err := s.db.Put(s.ctx, s.key("job", int64(1), "late"), []byte("late")); err != nil {
+	if err := s.db.Put(s.ctx, s.key("job", time.Unix(1, 0), "late"), []byte("late")); err != nil {
 		t.Fatal(err)
 	}
 	s.eventually("the worker finds the late job", func() bool { return first() == "late" })
