@@ -95,7 +95,7 @@ func tableCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&s.workloads, "workload", []string{"put", "get", "rmw2", "hot-transfer", "hot-add", "retwis"}, "workloads, one column each")
+	f.StringSliceVar(&s.workloads, "workload", []string{"put", "get", "rmw2", "hot-transfer", "hot-add", "retwis", "ycsb-e"}, "workloads, one column each")
 	f.IntVar(&s.clients, "clients", 64, "clients in a closed loop")
 	s.flags(cmd, 100_000)
 	return cmd
