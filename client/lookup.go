@@ -79,7 +79,7 @@ func (t *Txn) LookupAll(ctx context.Context, keys ...string) ([]Pair, error) {
 	for i, key := range keys {
 		pairs[i] = Pair{Key: key, Value: values[i]}
 		if e := t.find(key); values[i] != nil {
-			pairs[i].Expires, pairs[i].Version = t.expires(e), e.shownVersion(nil, false)
+			pairs[i].Expires, pairs[i].Version = e.shownExpiry(t.c), e.shownVersion(nil, false)
 		}
 	}
 	return pairs, nil

@@ -22,7 +22,8 @@ func (t *Txn) cursorOf(q *extra.Query) (*cursor, error) {
 	if err != nil {
 		return nil, err
 	}
-	if cur.request.CountOnly = q.Counts; q.Counts { // only an ascending count passes whole leaves
+	cur.request.CountOnly = q.Counts
+	if q.Counts { // only an ascending count passes whole leaves
 		cur.reverse, cur.request.Reverse = false, false
 	}
 	if filters {

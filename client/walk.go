@@ -114,10 +114,12 @@ func (w *walker) commitBatch(ctx context.Context, r keyRange) (done keyRange, _ 
 	var last string
 	err := w.c.Update(ctx, func(ctx context.Context, tx *Txn) error {
 		batch, full, err := w.readBatch(ctx, tx, r)
-		if done, last = r, w.last; err != nil || len(batch) == 0 {
+		done, last = r, w.last
+		if err != nil || len(batch) == 0 {
 			return err
 		}
-		if last = batch[len(batch)-1].Key; full {
+		last = batch[len(batch)-1].Key
+		if full {
 			done = r.through(last, w.of.Reverse)
 		}
 		return w.fn(ctx, tx, batch)

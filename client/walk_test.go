@@ -44,7 +44,7 @@ func (s *scene) sizesOfBatches(limit int) (sizes []int) {
 	return sizes
 }
 
-// protected lets the second batch of ten rows lose until it has a turn, and returns the turn's keys.
+// protected lets the second batch of ten rows lose until it has a turn, and returns its keys.
 func (s *scene) protected(purpose turn.Purpose, write function) (stable turn.Spans) {
 	put(s.t, s.db, rows(0, 100)...)
 	turns := s.requests(0, purpose)

@@ -73,7 +73,8 @@ func (s *shop) place(ctx context.Context, o order) error {
 // checkRepeated returns nil if the stored order with an ID is this one.
 func (s *shop) checkRepeated(ctx context.Context, o order) error {
 	stored, err := decode(s.db.Get(ctx, s.key("order", o.ID)))
-	if o.Shipped = stored.Shipped; errors.Is(err, client.ErrNotFound) || err == nil && stored != o {
+	o.Shipped = stored.Shipped
+	if errors.Is(err, client.ErrNotFound) || err == nil && stored != o {
 		return errTaken
 	}
 	return err
