@@ -108,7 +108,17 @@ func callsWithin(ctx context.Context, db *client.Client, began client.Stamp) []c
 			}
 			return errorOf(db.DeletePrefix(ctx, p+"gone/"))
 		}},
+		{"Walk", needsWrite, func(p string) error {
+			return errorOf(db.Walk(ctx, client.ScanOptions{Prefix: p + "a"}, func(ctx context.Context, tx *client.Txn, batch []client.Pair) error {
+				return tx.Put(ctx, batch[0].Key, v)
+			}))
+		}},
 		{"Count", needsRead, func(p string) error { return errorOf(db.Count(ctx, p)) }},
+		{"View", needsRead, func(p string) error {
+			return db.View(ctx, func(ctx context.Context, tx *client.Txn) error {
+				return errorOf(tx.Count(ctx, client.ScanOptions{Prefix: p, After: p + "a", Reverse: true}))
+			})
+		}},
 		{"Snapshot", needsRead, func(p string) error {
 			s, err := db.Snapshot(ctx)
 			if err != nil {
