@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// broadcastFrom is the number of members from which the kernel's broadcast saves a leader more
-	// than shared datagrams do.
+	// broadcastFrom is the number of members from which a leader prefers the kernel's broadcast to
+	// shared datagrams. docs/design/loops.md has the figures.
 	broadcastFrom = 7
 	// maxDetours bounds the peers whose answers leave from another port.
 	maxDetours = 4096
