@@ -39,7 +39,8 @@ func (t *Txn) cursorOf(q *extra.Query) (*cursor, error) {
 // few thousand keys, or was counted before. Keys of the range that the transaction has written are
 // read. With a Limit, Count scans the keys up to that number, and validates only those.
 func (t *Txn) Count(ctx context.Context, of ScanOptions) (n int64, _ error) {
-	if of.KeysOnly = of.Limit > 0; of.KeysOnly {
+	of.KeysOnly = of.Limit > 0
+	if of.Limit > 0 {
 		if err := t.scan(ctx, &of, nil, func(Pair, error) bool { n++; return true }); err != nil {
 			return 0, err
 		}

@@ -62,15 +62,3 @@ func (t *Txn) firstKeys(ctx context.Context, opts ScanOptions, r keyRange, n int
 	cur.turn = t.contention.turn
 	return cur.skip(ctx, n)
 }
-
-// skip passes up to n keys, and returns the part of its range that the cursor has passed.
-func (c *cursor) skip(ctx context.Context, n int) (keyRange, error) {
-	for range n {
-		pair, err := c.peek(ctx)
-		if pair == nil {
-			return rangeOf(c), err
-		}
-		c.pass(string(pair.Key))
-	}
-	return c.passedRange(), nil
-}

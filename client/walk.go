@@ -25,9 +25,10 @@ const (
 // range had at the beginning.
 //
 // Walk ends at the first error. It returns the last key of its last committed batch, or After if
-// there is none. To resume, pass that key as After. If the error is an [ErrOutcomeUnknown], the
-// next batch may have committed, too. So if fn is not idempotent, or to resume after a crash, let
-// fn write the last key of its batch to a key outside the range, and resume after that.
+// there is none. To resume, pass that key as After. If the error is an [ErrOutcomeUnknown], or fn
+// has failed after its own [Txn.Commit], the next batch may have committed, too. So if fn is not
+// idempotent, or to resume after a crash, let fn write the last key of its batch to a key outside
+// the range, and resume after that.
 func (c *Client) Walk(ctx context.Context, of ScanOptions, fn func(ctx context.Context, tx *Txn, batch []Pair) error, opts ...Option) (last string, _ error) {
 	const op = "walk"
 	if fn == nil {

@@ -72,7 +72,8 @@ var walkScenes = []namedScene{
 			for s.runs = 0; errors.Is(err, errEnough); {
 				of.After, err = s.db.Walk(s.ctx, of, marking(func(_ context.Context, _ *client.Txn, batch []client.Pair) error {
 					slices.Reverse(batch) // the function owns it
-					if s.runs++; s.runs%2 == 1 {
+					s.runs++
+					if s.runs%2 == 1 {
 						return errEnough
 					}
 					return nil
@@ -103,7 +104,8 @@ var walkScenes = []namedScene{
 		put(s.t, s.db, rows(0, 6)...)
 		_, err := s.db.Walk(s.ctx, client.ScanOptions{Prefix: "row/", Limit: 3}, marking(func(ctx context.Context, _ *client.Txn, batch []client.Pair) error {
 			expect(len(batch) <= 3, batch)
-			if s.runs++; s.runs == 1 {
+			s.runs++
+			if s.runs == 1 {
 				s.set(ctx, row(0)+"a", row(0)+"b")
 				return s.rival.Delete(ctx, row(1))
 			}

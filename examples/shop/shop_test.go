@@ -145,7 +145,8 @@ func TestPagesGoInBothDirections(t *testing.T) {
 		t.Fatalf("%d pages have %d orders", len(pages), len(seen))
 	}
 	before := s.page("/by-customer/ann?reverse&after=" + url.QueryEscape(pages[2].First))
-	if slices.Reverse(before.Orders); !reflect.DeepEqual(before.Orders, pages[1].Orders) {
+	slices.Reverse(before.Orders)
+	if !reflect.DeepEqual(before.Orders, pages[1].Orders) {
 		t.Errorf("the page before the last one is %v", s.orders(before))
 	}
 	stored, err := s.db.Lookup(s.ctx, s.key("order", s.orders(before)[0].ID))
@@ -187,8 +188,9 @@ func TestABackfillIsResumedBesideWriters(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.request(s.ctx, "POST", "/backfill", http.StatusOK)
-	if s.awaitCount("shipped", recent); s.page("/by-item/tea").Total != old+recent {
-		t.Errorf("the index has %d orders", s.page("/by-item/tea").Total)
+	s.awaitCount("shipped", recent)
+	if n := s.page("/by-item/tea").Total; n != old+recent {
+		t.Errorf("the index has %d orders", n)
 	}
 }
 
