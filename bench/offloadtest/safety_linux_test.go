@@ -60,7 +60,7 @@ func alone(ctx context.Context, l *netns.Lab) error {
 	if err := s.quiet(ctx); err != nil {
 		return fmt.Errorf("without heartbeats: %w", err)
 	}
-	return deathIsNoticed(ctx, l, s.db, s.leader)
+	return s.deathIsNoticed(ctx)
 }
 
 // quiet has nothing happen but writes and reads.
@@ -115,15 +115,16 @@ func writeAndRead(ctx context.Context, db *client.Client, length time.Duration) 
 	return n, nil
 }
 
-// deathIsNoticed kills the leader while it is being heard by the kernel alone.
-func deathIsNoticed(ctx context.Context, l *netns.Lab, db *client.Client, leader int) error {
-	if err := l.Kill(ctx, leader); err != nil {
+// deathIsNoticed kills the leader while it is being heard by the kernel alone. Then heartbeats pass
+// again, because a new leader serves only after one has measured a follower's clock.
+func (s *scene) deathIsNoticed(ctx context.Context) error {
+	if err := errors.Join(s.Kill(ctx, s.leader), s.faults.Clear()); err != nil {
 		return err
 	}
 	began := time.Now()
 	short, cancel := context.WithTimeout(ctx, noticed)
 	defer cancel()
-	if err := db.Put(short, "orphan", nil); err != nil {
+	if err := s.db.Put(short, "orphan", nil); err != nil {
 		return fmt.Errorf("%v after the leader's death: %w", time.Since(began), err)
 	}
 	return nil
