@@ -32,6 +32,7 @@ type readAhead struct {
 	covered     map[wire.ShardID][]txn.Range
 	values      map[string]txn.Value
 	keys, bytes int
+	shown       shown // by all of its answers
 }
 
 // takeAhead reads keys from pages if the transaction reads ahead, and returns the others.
@@ -50,16 +51,22 @@ func (t *Txn) takeAhead(ctx context.Context, keys []string) ([]string, error) {
 	} else if t.bulk.ahead == nil || t.bulk.ahead.layout != l {
 		t.bulk.ahead = &readAhead{layout: l, covered: map[wire.ShardID][]txn.Range{}, values: map[string]txn.Value{}}
 	}
-	for ; len(keys) > 0; keys = keys[1:] {
-		v, ok, err := t.bulk.ahead.get(ctx, t, keys[0])
+	for a := t.bulk.ahead; len(keys) > 0 && a == t.bulk.ahead; keys = keys[1:] {
+		v, ok, err := a.get(ctx, t, keys[0])
 		if err != nil && !hasKind(err, errMoved, ErrDenied, ErrTooLarge) {
 			return nil, err
 		}
 		if !ok {
 			break
 		}
-		if err := t.bulk.charge(t.recordRead(keys[0], &v, t.bulk.ahead.layout, shown{})); err != nil {
+		if err := t.bulk.charge(t.recordRead(keys[0], &v, a.layout, shown{})); err != nil {
 			return nil, err
+		}
+		switch again, err := t.consistency.admit(ctx, t, a.shown, nil); {
+		case err != nil:
+			return nil, err
+		case again:
+			return keys, nil
 		}
 	}
 	return keys, nil
@@ -96,10 +103,11 @@ func (a *readAhead) get(ctx context.Context, t *Txn, key string) (v txn.Value, o
 // memory for them it returns an empty range.
 func (a *readAhead) fetch(ctx context.Context, t *Txn, page *coordinator.Page) (txn.Range, error) {
 	none := txn.Range{Start: page.Start, End: page.Start}
-	replies, _, err := t.c.pages(ctx, a.layout, t.scanAhead([]coordinator.Page{*page}))
+	replies, answer, err := t.c.pages(ctx, a.layout, t.scanAhead([]coordinator.Page{*page}))
 	if err != nil {
 		return none, err
 	}
+	a.shown = a.shown.and(answer)
 	t.keepVersions(shardsOf(*page)) // it may later say that a key is absent
 	keys, covered := make([]string, len(replies[0].Pairs)), replies[0].Covered(&page.ScanRequest)
 	for i, pair := range replies[0].Pairs {
@@ -113,6 +121,7 @@ func (a *readAhead) fetch(ctx context.Context, t *Txn, page *coordinator.Page) (
 		return none, err
 	}
 	defer t.c.conn.Release(k)
+	a.shown = a.shown.and(shownBy(&k.Done))
 	bytes := 0
 	for i, key := range keys {
 		bytes += aheadKeyBytes + len(key) + len(k.Done.Values[i].Value)

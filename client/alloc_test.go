@@ -143,7 +143,7 @@ func (e *echo) answer(f *wire.Frame) {
 		keep := e.read.Keys
 		e.read = txn.ReadRequest{Keys: keep}
 		must(e.t, txn.ReadRequestBody.DecodeShared(f.Body, &e.read))
-		e.values.Nonce, e.values.Values = e.read.Nonce, e.values.Values[:0]
+		e.values.Nonce, e.values.Values, e.values.Clock = e.read.Nonce, e.values.Values[:0], 1
 		for range e.read.Keys {
 			e.values.Values = append(e.values.Values, txn.Value{Found: true, At: txn.Position{Op: e.op}, Value: oneHundred})
 		}

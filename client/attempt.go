@@ -35,6 +35,7 @@ func (c *Client) newAttempt(ctx context.Context, last *Txn, readOnly bool, o *op
 	}
 	both.tx.contention.attempt = &both.attempt
 	both.attempt.pipelined = o.pipelined
+	both.tx.consistency.unobserved = o.pipelined
 	both.attempt.mayPipeline = o.pipelined && last == nil
 	if last != nil {
 		both.attempt.contender = last.contention.attempt.contender

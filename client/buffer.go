@@ -65,6 +65,9 @@ type entry struct {
 // known reports whether the transaction knows what the key holds.
 func (e *entry) known() bool { return e.read || e.written && !e.write.Relative() }
 
+// isAssumed reports whether no shard has sent the value that the transaction has read.
+func (e *entry) isAssumed() bool { return e.read && e.layout == nil }
+
 // now returns what a known key holds from the transaction's point of view.
 func (e *entry) now() (value []byte, exists bool, why txn.Failure) {
 	switch {
@@ -130,7 +133,7 @@ func (b *buffer) entry(key string) *entry {
 func (b *buffer) recordRead(key string, v *txn.Value, l *slots.Layout, when shown) (bytes int) {
 	e := b.entry(key)
 	e.read, e.found, e.at, e.value, e.expires = true, v.Found, v.At, v.Value, v.Expires
-	e.layout, e.span = l, when.span
+	e.layout, e.span = l, when.window.Span()
 	b.valid = when.consistent
 	b.doubt = b.doubt.And(when.doubt)
 	b.fetched += len(v.Value)
@@ -144,9 +147,6 @@ func (b *buffer) recordAssumed(key string, value []byte) {
 	b.valid = false
 }
 
-// distrust lets the read of an entry be validated, whichever moments it has shown.
-func (b *buffer) distrust(e *entry) { e.span, b.valid = fastpath.Span{}, false }
-
 // recordScan adds a cursor whose ranges count as read.
 func (b *buffer) recordScan(cur *cursor) {
 	b.cursors = append(b.cursors, cur)
@@ -156,6 +156,20 @@ func (b *buffer) recordScan(cur *cursor) {
 // recordPages is called when a cursor may have fetched pages.
 func (b *buffer) recordPages(cur *cursor) {
 	b.valid = cur.consistent && len(b.entries) == 0 && len(b.cursors) == 1
+}
+
+// recordValidation records that an interim validation has found all reads true within a window. If
+// nothing else happens, the transaction needs no other validation.
+func (b *buffer) recordValidation(w fastpath.Window) {
+	for i := range b.entries {
+		if e := &b.entries[i]; !e.isAssumed() {
+			e.span = w.Span()
+		}
+	}
+	for _, cur := range b.cursors {
+		cur.window, cur.doubt, cur.consistent = w, fastpath.Doubt{}, false
+	}
+	b.valid, b.doubt = false, fastpath.Doubt{}
 }
 
 // needsValidation reports whether the shards must get the buffer before its transaction may end.
@@ -184,7 +198,7 @@ func (b *buffer) showsOneTimestamp() bool {
 		}
 	}
 	for _, cur := range b.cursors {
-		span = span.And(cur.span)
+		span = span.And(cur.window.Span())
 	}
 	return b.hasRead() && span.Holds()
 }
@@ -329,6 +343,7 @@ func (b *buffer) fork() buffer {
 	f.cursors = make([]*cursor, len(b.cursors))
 	for i, cur := range b.cursors {
 		f.cursors[i] = cur.clone()
+		f.cursors[i].close()
 	}
 	return f
 }

@@ -13,15 +13,12 @@ import (
 
 var errEndless = errors.New("the function would run for ever")
 
-// A View follows a list that another client reverses, and so sees a cycle. All further reads come
-// from its buffer. It ends with its context, whichever one it gives to these reads.
+// A View follows a list that has a cycle. All further reads come from its buffer. It ends with its
+// context, whichever one it gives to these reads.
 func TestACycleEndsWithItsContext(t *testing.T) {
 	db := anodetest.Start(t).Open(t)
-	link := func(from, to string) {
-		expect(db.Put(t.Context(), from, []byte(to)) == nil && db.Put(t.Context(), to, nil) == nil, "no put")
-	}
+	expect(db.Put(t.Context(), "a", []byte("b")) == nil && db.Put(t.Context(), "b", []byte("a")) == nil, "no put")
 	for _, passesContext := range []bool{true, false} {
-		link("a", "b")
 		ctx, cancel := context.WithCancel(t.Context())
 		err := db.View(ctx, func(ctx context.Context, tx *client.Txn) error {
 			if !passesContext {
@@ -33,10 +30,7 @@ func TestACycleEndsWithItsContext(t *testing.T) {
 				if key = string(next); err != nil {
 					return err
 				}
-				switch step {
-				case 0:
-					link("b", "a")
-				case 10:
+				if step == 10 {
 					cancel()
 				}
 			}

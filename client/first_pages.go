@@ -111,7 +111,7 @@ func (t *Txn) prefetchPages(ctx context.Context, queries []extra.Query) error {
 			cur.add(&cur.shards[j], &replies[j])
 		}
 		cur.rounds, replies = 1, replies[len(cur.shards):]
-		cur.span, cur.doubt = shown.span, shown.doubt
+		cur.window, cur.doubt = shown.window, shown.doubt
 		t.bulk.firstPages[unlimited(queries[i])] = cur
 	}
 	t.fetched += bytes

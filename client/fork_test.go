@@ -37,7 +37,8 @@ func TestFork(t *testing.T) {
 	check(early.Commit(ctx), client.ErrConflict)
 }
 
-// After a conflict, a view reads at a locked snapshot. Its fork reads and validates in the present.
+// After a conflict, a view reads at a locked snapshot. Its fork keeps to that state, and validates
+// in the present.
 func TestForkLeavesALockedTimestamp(t *testing.T) {
 	db := anodetest.Start(t, anodetest.Nodes(1), anodetest.Shards(1)).Open(t)
 	var fork *client.Txn
@@ -59,8 +60,8 @@ func TestForkLeavesALockedTimestamp(t *testing.T) {
 	if err != nil || fork == nil || past[0] != runs-1 {
 		t.Fatalf("run %d of the view read %v, %v", runs, past, err)
 	}
-	if present, err := fork.Get(t.Context(), "b"); err != nil || present[0] != runs {
-		t.Errorf("the fork of run %d read %v, %v", runs, present, err)
+	if same, err := fork.Get(t.Context(), "b"); err != nil || same[0] != past[0] {
+		t.Errorf("the fork of run %d read %v, %v", runs, same, err)
 	}
 	if err := fork.Commit(t.Context()); !errors.Is(err, client.ErrConflict) {
 		t.Errorf("the fork has read an outdated key, and its commit returned %v", err)

@@ -105,22 +105,37 @@ func (n *contention) sendAtLockedSnapshot(ctx context.Context, s sender, b *buff
 			return nil
 		}
 	}
-	if !s.c.conn.Layout().Kept(o.layout, slots.All()) { // a former owner may have answered
-		return newError("commit", "", ErrConflict, errReadMoved)
+	if err := o.setPositions(rest); err != nil {
+		return err
 	}
-	// The position of an answer about the past says nothing. The state at the timestamp includes
-	// what its shard had applied before the locks.
+	if rest == b {
+		b.leaveTimestamp()
+		n.atLockedSnapshot = false
+		return s.send(ctx, b, writes)
+	}
 	for i := range rest.entries {
 		e := &rest.entries[i]
-		switch p := o.partOf(e.key); {
-		case p == nil || !e.read:
-		case !e.found:
-			e.at = txn.After(p.Applied)
-		case rest != b && e.at.Op > p.Applied:
+		if p := o.partOf(e.key); p != nil && e.found && e.at.Op > p.Applied {
 			return newError("commit", e.key, ErrConflict, nil)
 		}
 	}
-	for _, cur := range rest.cursors {
+	return s.validate(ctx, rest)
+}
+
+// setPositions prepares reads at the timestamp for a validation. The position of an answer about
+// the past says nothing. The state at the timestamp includes what its shard had applied before the
+// locks.
+func (o *ownTurn) setPositions(reads *buffer) error {
+	if !o.c.conn.Layout().Kept(o.layout, slots.All()) { // a former owner may have answered
+		return newError("commit", "", ErrConflict, errReadMoved)
+	}
+	for i := range reads.entries {
+		e := &reads.entries[i]
+		if p := o.partOf(e.key); p != nil && e.read && !e.found {
+			e.at = txn.After(p.Applied)
+		}
+	}
+	for _, cur := range reads.cursors {
 		for _, shard := range cur.shards {
 			for i := range shard.ranges {
 				if p := o.Find(shard.next.Shard); p != nil {
@@ -129,12 +144,7 @@ func (n *contention) sendAtLockedSnapshot(ctx context.Context, s sender, b *buff
 			}
 		}
 	}
-	if rest != b {
-		return s.validate(ctx, rest)
-	}
-	b.leaveTimestamp()
-	n.atLockedSnapshot = false
-	return s.send(ctx, b, writes)
+	return nil
 }
 
 // unlocked returns the reads that had no lock at the timestamp.

@@ -38,6 +38,9 @@ type bulk struct {
 	editable   editable
 }
 
+// dropPrefetched drops the answers that the transaction has fetched and not used.
+func (b *bulk) dropPrefetched() { b.ahead, b.firstPages = nil, nil }
+
 // memoryMeter counts the memory of a transaction.
 type memoryMeter interface {
 	// Add adds bytes, or subtracts them. It returns an error if there is no room.
@@ -166,10 +169,11 @@ func (t *Txn) countEach(ctx context.Context, keys []string, found map[string]boo
 	}
 	var pages []coordinator.Page
 	var replies []txn.ScanReply
+	var answer shown
 	err := t.c.withLayout(ctx, "scan", func(l *slots.Layout) (err error) {
 		if pages, err = t.countingPages(l, keys); err == nil {
 			cur.layout = l
-			replies, _, err = t.c.pages(ctx, l, t.scanAhead(pages))
+			replies, answer, err = t.c.pages(ctx, l, t.scanAhead(pages))
 		}
 		return err
 	})
@@ -178,15 +182,23 @@ func (t *Txn) countEach(ctx context.Context, keys []string, found map[string]boo
 	}
 	t.keepVersions(shardsOf(pages...))
 	for i := range replies {
-		key := string(pages[i].Start)
 		if replies[i].More {
-			return newError("scan", key, ErrInternal, errors.New("a page does not cover a single key"))
+			return newError("scan", string(pages[i].Start), ErrInternal, errors.New("a page does not cover a single key"))
 		}
-		found[key] = found[key] || replies[i].Count > 0
 		cur.shards = append(cur.shards, shardCursor{next: pages[i], ranges: []txn.Range{replies[i].Covered(&pages[i].ScanRequest)}})
 	}
 	if t.validates() {
 		t.recordScan(cur)
+	}
+	switch again, err := t.consistency.admit(ctx, t, answer, nil); {
+	case err != nil:
+		return err
+	case again:
+		return t.countEach(ctx, keys, found)
+	}
+	for i := range replies {
+		key := string(pages[i].Start)
+		found[key] = found[key] || replies[i].Count > 0
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 
@@ -47,7 +48,7 @@ func (s *Snapshot) LookupAll(ctx context.Context, keys ...string) ([]Pair, error
 // written the key, the version is 0, because only the commit determines it. See [VersionTo].
 //
 // From its first Lookup on, all reads of a transaction fetch versions. For a key that it has read
-// earlier, Lookup asks the shard again, and fails with [ErrConflict] if the value has changed.
+// earlier, Lookup asks the shard again. If the key was written since, that is a conflict.
 func (t *Txn) Lookup(ctx context.Context, key string) (Pair, error) {
 	return onlyPair(t.LookupAll(ctx, key))
 }
@@ -112,8 +113,7 @@ func (t *Txn) fetchStored(ctx context.Context, keys []string, versions bool) ([]
 }
 
 // fetchVersions gets the versions of values that the transaction has read, if they came without
-// one. A version belongs to such a read if the key has not changed since, so the read must be
-// validated.
+// one. A version belongs to such a read if the key has not been written since.
 func (t *Txn) fetchVersions(ctx context.Context, keys []string) error {
 	var lacking []string
 	for _, key := range keys {
@@ -122,7 +122,6 @@ func (t *Txn) fetchVersions(ctx context.Context, keys []string) error {
 		case e.uncommitted:
 			return uncommittedConflict()
 		case e.found && e.version == 0:
-			t.distrust(e)
 			lacking = append(lacking, key)
 		}
 	}
@@ -155,10 +154,16 @@ func (t *Txn) readVersions(ctx context.Context, keys []string) error {
 	defer t.c.conn.Release(k)
 	for i, key := range keys {
 		now, e := &k.Done.Values[i], t.find(key)
-		if !now.Found || !bytes.Equal(now.Value, e.value) {
-			return newError("get", key, ErrConflict, nil)
+		if now.Found && bytes.Equal(now.Value, e.value) && (t.at != 0 || now.At == e.at) {
+			e.version = Version(now.Version)
+			continue
 		}
-		e.version = Version(now.Version)
+		if s := &t.consistency; t.at == 0 {
+			if again, _ := s.validate(ctx, t, s.window, nil); again {
+				return t.readVersions(ctx, keys)
+			}
+		}
+		return cmp.Or[error](t.failed, newError("get", key, ErrConflict, nil))
 	}
 	return nil
 }

@@ -102,7 +102,7 @@ var versionScenarios = []struct {
 		tx := v.db.Begin()
 		ensure(tx.Require(v.ctx, v.a, 1) == nil && failsAt(tx.Fork().Commit(v.ctx), v.a))
 	}},
-	{"a value gets no later version", "later-version-shown later-version-trusted", func(v *versioned) {
+	{"a value gets no later version", "later-version-shown ", func(v *versioned) {
 		for _, next := range []string{"2", "1"} {
 			v.write("1", v.a, v.keyAt(0, "near"))
 			attempts, mixed := 0, false

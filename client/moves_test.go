@@ -88,11 +88,14 @@ var moveScenarios = []struct {
 		ensure(err == nil, err)
 	}},
 	{"a scan goes on", "scan-keeps-its-shards", func(s *split, move func()) {
-		keys := scanAcross(s.db.Begin().Scan(s.ctx, client.ScanOptions{Prefix: "k"}), move)
+		tx := s.db.Begin()
+		extra.Of(tx).SetUnobserved()
+		keys := scanAcross(tx.Scan(s.ctx, client.ScanOptions{Prefix: "k"}), move)
 		ensure(slices.Equal(keys, s.keys), len(keys))
 	}},
 	{"a scan that has changed its shards is not valid", "moved-scan-commits", func(s *split, move func()) {
 		tx := s.db.Begin()
+		extra.Of(tx).SetUnobserved()
 		keys := scanAcross(tx.Scan(s.ctx, client.ScanOptions{Prefix: "k", Reverse: true}), move)
 		slices.Reverse(keys)
 		ensure(slices.Equal(keys, s.keys) && errors.Is(tx.Commit(s.ctx), client.ErrConflict), len(keys))

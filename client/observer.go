@@ -28,6 +28,7 @@ type Op struct {
 	//	scan, count, snapshot       the functions of the same name
 	//	outcome, now, walk          the functions of the same name
 	//	commit                      a transaction ends
+	//	validate                    a transaction validates its reads before it goes on
 	//	page                        a scan or a count reads its next part
 	//	lock                        the wait for a lock, whose name is the key
 	Name string

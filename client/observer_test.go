@@ -79,13 +79,13 @@ func TestObserverSeesEveryOperation(t *testing.T) {
 		{"cas", func() error { _, err := db.CompareAndSwap(ctx, a, nil, []byte("1")); return err },
 			[]string{"cas"}},
 		{"update", func() error { return db.Update(ctx, transfer) },
-			[]string{"update", "update/get", "update/commit"}},
+			[]string{"update", "update/get", "update/validate", "update/commit"}},
 		{"view", func() error {
 			return db.View(ctx, func(ctx context.Context, tx *client.Txn) error {
 				_, err := tx.GetAll(ctx, a, b)
 				return err
 			})
-		}, []string{"view", "view/get", "view/commit"}},
+		}, []string{"view", "view/get", "view/validate"}},
 		{"scan", func() error { _, err := db.Scan(ctx, client.ScanOptions{}); return err },
 			[]string{"scan", "scan/page"}}, // nothing has changed since the view
 		{"count", func() error { _, err := db.Count(ctx, ""); return err },

@@ -19,7 +19,8 @@ import (
 // attempt that has read an uncommitted value commits only if the key has that value by then. If the
 // attempt ends in any other way, even with an error or a panic, the function is retried with
 // committed values. That does not count for [Attempts]. So the function must have no side effects
-// outside of tx, not even idempotent ones such as filling a cache.
+// outside of tx, not even idempotent ones such as filling a cache. Nor need the values of such an
+// attempt belong to one consistent state.
 //
 // It helps if the hot keys lie in one shard, and each transaction sets them with [Txn.Put], without
 // an expiry. Read other keys before them, or in the same [Txn.GetAll].

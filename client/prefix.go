@@ -135,12 +135,14 @@ func (d *deletion) deleteSome(ctx context.Context, keys []string) (rest []string
 	var done deletedBatch
 	if n > deleteFewKeys {
 		done, err = UpdateValue(ctx, d.c, func(ctx context.Context, tx *Txn) (deletedBatch, error) {
+			tx.consistency.unobserved = true
 			return d.deleteScanned(ctx, tx, keys[:n])
 		}, Attempts(deleteScanAttempts))
 	}
 	// To validate a scan takes old versions, which a full shard may lack.
 	if n <= deleteFewKeys || isConflict(err) || errors.Is(err, ErrTooOld) {
 		done, err = UpdateValue(ctx, d.c, func(ctx context.Context, tx *Txn) (deletedBatch, error) {
+			tx.consistency.unobserved = true
 			return deleteRead(ctx, tx, keys[:min(n, deleteFewKeys)])
 		})
 	}

@@ -125,7 +125,7 @@ func (t *Txn) beginScan(ctx context.Context, cur *cursor) error {
 		}
 		t.recordScan(cur)
 	}
-	return nil
+	return cur.admit(ctx, shown{window: cur.window, doubt: cur.doubt}) // its pages may be prefetched
 }
 
 // next returns the next key, from the shards or from the transaction itself. Its own entries have
@@ -200,6 +200,7 @@ func (b *buffer) nextOwn(cur *cursor, stored *txn.Pair) (key string, ok bool) {
 func (c *Client) Scan(ctx context.Context, opts ScanOptions) ([]Pair, error) {
 	var pairs []Pair
 	err := c.run(ctx, "scan", true, func(ctx context.Context, tx *Txn) error {
+		tx.consistency.unobserved = true
 		pairs = pairs[:0]
 		for pair, err := range tx.Scan(ctx, opts) {
 			if err != nil {

@@ -35,9 +35,13 @@ func TestQueryMutants(t *testing.T) {
 }
 
 func TestMutantsOfReadersAndWalks(t *testing.T) {
-	for _, s := range slices.Concat(readerScenes, walkScenes) {
+	for _, s := range slices.Concat(readerScenes, walkScenes, consistencyScenes) {
 		for name := range strings.FieldsSeq(s.mutants) {
 			mutant.Catch(t, name, "a scenario of client", func() string { return playScene(t, s.play) })
 		}
 	}
+}
+
+func TestMutantOfConfirmations(t *testing.T) {
+	mutant.Catch(t, "ticks-without-followers", "a scenario of client", func() string { return trustsAnUnconfirmedRead(t) })
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/wire"
 )
 
@@ -119,6 +120,7 @@ func missesAChangeBetweenSteps(t *testing.T) string {
 			}
 		}
 		failed := db.View(ctx, func(ctx context.Context, tx *client.Txn) error {
+			extra.Of(tx).SetUnobserved() // so only the last validation can notice it
 			for step := range strings.SplitSeq(steps, ",") {
 				if key, gets := strings.CutPrefix(step, "get "); gets {
 					value, err := tx.Get(ctx, key)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/anodekv/anode/client/internal/conn"
 	"github.com/anodekv/anode/txn"
+	"github.com/anodekv/anode/txn/coordinator"
 	"github.com/anodekv/anode/txn/slots"
 )
 
@@ -16,6 +17,8 @@ type sender struct {
 	stamp   *Stamp   // see [StampTo]
 	turn    *ownTurn // or nil
 	counter string   // a contended key to which the commit adds, or ""
+	// interim is set for a validation after which the transaction goes on.
+	interim *coordinator.Interim
 	// large allows a buffer beyond the limits of a request, see [txnExtras.SetMeter].
 	large bool
 }
@@ -31,7 +34,7 @@ func (s sender) send(ctx context.Context, b *buffer, writes bool) error {
 
 // validate validates some of the reads of a transaction, apart from its turn and its stamp.
 func (s sender) validate(ctx context.Context, part *buffer) error {
-	return sender{c: s.c, large: s.large}.send(ctx, part, false)
+	return sender{c: s.c, interim: s.interim, large: s.large}.send(ctx, part, false)
 }
 
 func (s sender) sendIn(ctx context.Context, l *slots.Layout, b *buffer, writes bool) error {
@@ -43,7 +46,7 @@ func (s sender) sendIn(ctx context.Context, l *slots.Layout, b *buffer, writes b
 	}
 	k := s.c.conn.NewCall(conn.Commit)
 	k.Layout = l
-	k.Commit.Counter = s.counter
+	k.Commit.Counter, k.Commit.Interim = s.counter, s.interim
 	if s.turn.isOpen() {
 		k.Commit.Turn = s.turn.Rank
 	}

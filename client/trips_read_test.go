@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/transport"
 	"github.com/anodekv/anode/internal/wire"
 )
@@ -187,6 +188,7 @@ func mixesTimestamps(t *testing.T) (wrong string) {
 			change("old")
 			var seen []string
 			d.must(run(ctx, func(_ context.Context, tx *client.Txn) error {
+				extra.Of(tx).SetUnobserved() // so only the last validation can notice it
 				if seen = append(seen, read(tx, a, i&1 != 0)); len(seen) == 1 {
 					change("new")
 				}

@@ -44,7 +44,7 @@ type handOver struct {
 var handOvers = []handOver{
 	{"one shard", 8, 1, readAndWrite, 0, false, 2, 1.5},
 	{"the keys of the last transaction", 1, 1, readAndWrite, 1, true, 4, 1},
-	{"one key of the last transaction", 1, 1, readAndWrite, 1, false, 4, 1},
+	{"one key of the last transaction", 1, 1, readAndWrite, 1, false, 5, 1}, // the other shard's clock is behind it
 	{"two shards", 8, 1, readAndWrite, 1, false, 4, 1.5},
 	{"two shards, two clients", 2, 1, readAndWrite, 1, false, 4, 1.5},
 	{"two shards, one client", 1, 32, readAndWrite, 1, false, 4, 1.5},

@@ -54,7 +54,10 @@ func (c *Client) GetMulti(ctx context.Context, keys ...string) ([][]byte, error)
 		defer c.conn.Release(k)
 		return [][]byte{valueOrNil(k.Done.Values[0].Value, k.Done.Values[0].Found)}, nil
 	}
-	return ViewValue(ctx, c, func(ctx context.Context, tx *Txn) ([][]byte, error) { return tx.GetAll(ctx, keys...) })
+	return ViewValue(ctx, c, func(ctx context.Context, tx *Txn) ([][]byte, error) {
+		tx.consistency.unobserved = true
+		return tx.GetAll(ctx, keys...)
+	})
 }
 
 // valueOrNil returns a value as the API does for several keys: nil for a key that does not exist,

@@ -54,8 +54,13 @@ var reminderCases = []reminderCase{
 			undisturbed = loop.Parked() && loop.Sleeps(900*time.Millisecond) && !loop.Sleeps(999*time.Millisecond)
 		}
 	}},
+	{"a transaction that may go on from old versions", "begin-keeps-no-versions", []int{0, 1, 2}, func(s *scene, _ *client.Txn) {
+		s.set(s.ctx, s.keyAt(0, "k"))
+		valuesOf(s.ctx, s.db.Begin(), s.keyAt(0, "k"))
+	}},
 	{"a fork of a transaction that has ended", "fork-unreminded", []int{2}, func(s *scene, _ *client.Txn) {
 		origin := s.db.Begin()
+		extra.Of(origin).SetUnobserved()
 		valuesOf(s.ctx, origin, s.keyAt(2, "k"))
 		origin.Fork()
 		origin.Rollback()
@@ -70,6 +75,7 @@ var reminderCases = []reminderCase{
 	}},
 	{"a fork of a transaction that was forgotten", "forgotten-reader-uncounted", []int{2}, func(s *scene, _ *client.Txn) {
 		origin := s.db.Begin()
+		extra.Of(origin).SetUnobserved()
 		valuesOf(s.ctx, origin, s.keyAt(2, "k"))
 		time.Sleep(33 * time.Second)
 		valuesOf(s.ctx, origin, s.keyAt(2, "l"))

@@ -82,10 +82,10 @@ func TestAViewOfOneShardIsOneRound(t *testing.T) {
 	} {
 		play := func(t *testing.T) {
 			f := newFake(t, 2)
-			db := f.open()
+			db, other := f.open(), f.open()
 			ctx := within(t, patience)
 			for _, key := range []string{f.keyAt(0, "a"), f.keyAt(0, "b"), f.keyAt(1, "b")} {
-				if err := db.Put(ctx, key, []byte("v")); err != nil {
+				if err := other.Put(ctx, key, []byte("v")); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -111,10 +111,10 @@ func TestAViewOfOneShardIsOneRound(t *testing.T) {
 
 func TestAViewOfSeveralShardsIsValidatedOnlyAfterAChange(t *testing.T) {
 	f := newFake(t, 2)
-	db, ctx, seen := f.open(), within(t, patience), f.requests(0)
+	db, other, ctx, seen := f.open(), f.open(), within(t, patience), f.requests(0)
 	keys := []string{f.keyAt(0, "a"), f.keyAt(1, "b")}
 	for i, put := range []string{keys[0], f.keyAt(1, "other"), keys[1], f.keyAt(0, "other")} {
-		if err := db.Put(ctx, put, []byte("v")); err != nil {
+		if err := other.Put(ctx, put, []byte("v")); err != nil {
 			t.Fatal(err)
 		}
 		before := seen()[wire.KindValidate]

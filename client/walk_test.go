@@ -51,7 +51,7 @@ func (s *scene) protected(purpose turn.Purpose, write function) (stable turn.Spa
 	_, err := s.db.Walk(s.ctx, client.ScanOptions{Prefix: "row/", Limit: 10}, func(ctx context.Context, tx *client.Txn, batch []client.Pair) error {
 		if batch[0].Key == row(10) && len(turns()) == 0 {
 			s.runs++
-			s.set(ctx, row(15))
+			s.set(ctx, row(15), s.keyAt(0, "a"), s.keyAt(1, "a"), s.keyAt(2, "a")) // no shard is quiet
 		}
 		return write(ctx, tx)
 	})

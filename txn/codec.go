@@ -98,7 +98,7 @@ func (s *Submit) fields(c codec.Coder) []byte {
 }
 
 func (r *TxnReply) fields(c codec.Coder) []byte {
-	optional := c.StructWithOptional(10, len(r.Denial) > 0, r.Blocked, r.Saves != 0, len(r.Hot) > 0, r.Stranded, r.Awaits != 0)
+	optional := c.StructWithOptional(10, len(r.Denial) > 0, r.Blocked, r.Saves != 0, len(r.Hot) > 0, r.Stranded, r.Awaits != 0, r.Applied != 0)
 	c.Nested(r.ID.fields)
 	codec.Uint(&c, &r.Status)
 	codec.Int(&c, &r.Time)
@@ -127,11 +127,14 @@ func (r *TxnReply) fields(c codec.Coder) []byte {
 	if optional > 5 {
 		codec.Uint(&c, &r.Awaits)
 	}
+	if optional > 6 {
+		codec.Uint(&c, &r.Applied)
+	}
 	return c.End()
 }
 
 func (r *ValidateRequest) fields(c codec.Coder) []byte {
-	optional := c.StructWithOptional(2, r.Ownership != 0, r.Asks, r.Restore != 0)
+	optional := c.StructWithOptional(2, r.Ownership != 0, r.Asks, r.Restore != 0, r.Interim, r.After != 0, r.Until)
 	codec.Uint(&c, &r.Nonce)
 	c.Nested(r.Work.fields)
 	if optional > 0 {
@@ -143,16 +146,28 @@ func (r *ValidateRequest) fields(c codec.Coder) []byte {
 	if optional > 2 {
 		codec.Uint(&c, &r.Restore)
 	}
+	if optional > 3 {
+		c.Bool(&r.Interim)
+	}
+	if optional > 4 {
+		codec.Int(&c, &r.After)
+	}
+	if optional > 5 {
+		c.Bool(&r.Until)
+	}
 	return c.End()
 }
 
 func (r *ValidateReply) fields(c codec.Coder) []byte {
-	optional := c.StructWithOptional(3, len(r.Terms) > 0)
+	optional := c.StructWithOptional(3, len(r.Terms) > 0, r.Clock != 0)
 	codec.Uint(&c, &r.Nonce)
 	c.Bool(&r.Valid)
 	c.Bytes(&r.Key)
 	if optional > 0 {
 		c.Bytes(&r.Terms)
+	}
+	if optional > 1 {
+		codec.Int(&c, &r.Clock)
 	}
 	return c.End()
 }

@@ -18,6 +18,14 @@ type ValidateRequest struct {
 	Ownership wire.Op
 	Asks      bool
 	Restore   uint64
+	// Interim means that the transaction goes on, and keeps its reservation.
+	Interim bool
+	// After delays a valid answer until the shard's clock has reached that time. The leader ignores
+	// a time that is too far ahead of its wall clocks.
+	After Timestamp
+	// Until asks for how long the reads were valid. The answer is then always Valid, and its Clock
+	// is the end of that time, or 0 if the shard cannot tell.
+	Until bool
 }
 
 // ValidateReply answers a [ValidateRequest]. If Valid is false, Key is a key that has changed.
@@ -26,6 +34,8 @@ type ValidateReply struct {
 	Valid bool
 	Key   []byte
 	Terms []byte // see [ReadReply]
+	// Clock is the shard's, in the answer to an Interim request.
+	Clock Timestamp
 }
 
 // OpenSession is a command that opens a session of the client at a shard. First is above every
@@ -182,6 +192,8 @@ type TxnReply struct {
 	// serve (with Blocked).
 	Stranded bool
 	Awaits   wire.ShardID
+	// Applied is an op that the shard has applied, and that includes the commit (StatusCommitted).
+	Applied wire.Op
 }
 
 // EarlyReply is what a leader says about a proposal when the log has its entry, and before the

@@ -55,6 +55,8 @@ type ReadOptions struct {
 	Turn uint64
 	// Alone keeps a read that may wait for a lock out of the requests of other callers.
 	Alone bool
+	// NeedsClock keeps the read from the leader's kernel, whose answers have no timestamps.
+	NeedsClock bool
 }
 
 // Effective returns the options without those that others override. A read of the past needs
@@ -80,7 +82,7 @@ func (o *ReadOptions) MayShare() bool {
 // MayCache reports whether the leader's kernel can answer the read. The kernel cannot see options,
 // so it has only the present value of one key.
 func (r *KeyRead) MayCache() bool {
-	return len(r.Keys) == 1 && r.Time == 0 && r.Pipeline == 0 && !r.ForUpdate && !r.Shared && !r.Versions
+	return len(r.Keys) == 1 && r.Time == 0 && r.Pipeline == 0 && !r.ForUpdate && !r.Shared && !r.Versions && !r.NeedsClock
 }
 
 // Envelope is what a coordinator adds to a read for one shard.
@@ -237,6 +239,9 @@ type ReadReply struct {
 	// Versions has the [Timestamp] of each value if the request has asked for that. It is 0 for a
 	// key that is absent or only announced.
 	Versions []int64
+	// The values were true from the commit timestamp Written to the shard's Clock, even if the
+	// leader was deposed. Both are 0 for reads of the past, and from nodes of older releases.
+	Written, Clock Timestamp
 }
 
 // Value returns all that the reply says about key i.
@@ -258,7 +263,7 @@ func (v *Value) fields(c codec.Coder) []byte {
 }
 
 func (r *ReadReply) fields(c codec.Coder) []byte {
-	optional := c.StructWithOptional(6, r.Granted, len(r.Stable) > 0, len(r.Terms) > 0, r.Uncommitted != 0, len(r.Cache) > 0, len(r.Versions) > 0)
+	optional := c.StructWithOptional(6, r.Granted, len(r.Stable) > 0, len(r.Terms) > 0, r.Uncommitted != 0, len(r.Cache) > 0, len(r.Versions) > 0, r.Written != 0, r.Clock != 0)
 	codec.Uint(&c, &r.Nonce)
 	codec.List(&c, &r.Values, (*Value).fields)
 	codec.Uint(&c, &r.Applied)
@@ -282,6 +287,12 @@ func (r *ReadReply) fields(c codec.Coder) []byte {
 	}
 	if optional > 5 {
 		c.IntList(&r.Versions)
+	}
+	if optional > 6 {
+		codec.Int(&c, &r.Written)
+	}
+	if optional > 7 {
+		codec.Int(&c, &r.Clock)
 	}
 	return c.End()
 }

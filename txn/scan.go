@@ -79,13 +79,16 @@ type ScanReply struct {
 	// Count is the number of keys in the page if the request was CountOnly.
 	Count uint64
 	// Linearizable means that the page was current at some instant after the request had arrived.
-	// Then no key in the part that it covers was written or deleted after the op Changed.
 	Linearizable bool
-	Changed      wire.Op
+	// Changed is an op after which no key in the part that the page covers was written or deleted.
+	// It is set if Linearizable or Clock is.
+	Changed wire.Op
 	// Bytes is the size of the counted keys and their values.
 	Bytes uint64
 	// Terms are the same as in [ReadReply].
 	Terms []byte
+	// Written and Clock are the same as in [ReadReply], for the part that the page covers.
+	Written, Clock Timestamp
 }
 
 // Covered returns the part of the requested range that the page covers, for validation.
@@ -159,7 +162,7 @@ func (p *Pair) fields(c codec.Coder) []byte {
 }
 
 func (r *ScanReply) fields(c codec.Coder) []byte {
-	optional := c.StructWithOptional(9, r.Bytes != 0, len(r.Terms) > 0)
+	optional := c.StructWithOptional(9, r.Bytes != 0, len(r.Terms) > 0, r.Written != 0, r.Clock != 0)
 	codec.Uint(&c, &r.Nonce)
 	c.Nested(r.At.fields)
 	codec.List(&c, &r.Pairs, (*Pair).fields)
@@ -174,6 +177,12 @@ func (r *ScanReply) fields(c codec.Coder) []byte {
 	}
 	if optional > 1 {
 		c.Bytes(&r.Terms)
+	}
+	if optional > 2 {
+		codec.Int(&c, &r.Written)
+	}
+	if optional > 3 {
+		codec.Int(&c, &r.Clock)
 	}
 	return c.End()
 }

@@ -73,17 +73,17 @@ func runHiddenDeletion(seed int64) (confirmed int, err error) {
 		written := write(false)
 		read(keys...)
 		first, layout := read(keys...), c.coord.Layout()
-		if !written || !first.Span.Holds() || !write(true) {
+		if !written || !first.Window.Span().Holds() || !write(true) {
 			continue
 		}
 		s.w.run(s.w.now.Add(wire.Second), func() bool { return false })
 		for _, key := range keys {
 			second := read(key)
-			if first.Span.And(second.Span).Holds() {
+			if first.Window.Span().And(second.Window.Span()).Holds() {
 				return confirmed, errors.New("a key counts as present and absent at one moment")
 			}
 			before, _ := layout.Of(key)
-			if now, _ := c.coord.Layout().Of(key); now != before && second.Span.From != 0 {
+			if now, _ := c.coord.Layout().Of(key); now != before && second.Window.Span().From != 0 {
 				confirmed++
 			}
 		}

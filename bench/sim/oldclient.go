@@ -56,7 +56,7 @@ func (c *cluster) anyRegister() string {
 // view reads a key, and validates it unless the coordinator says that there is no need.
 func (c *oldClient) view(key string, linearizable bool, then func()) {
 	c.read(key, linearizable, then, func(done *coordinator.Completion, work txn.Work) {
-		if done.Consistent || done.Span.Holds() {
+		if done.Consistent || done.Window.Span().Holds() {
 			c.record.end(check.Committed)
 			then()
 		} else {

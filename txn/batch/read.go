@@ -21,7 +21,7 @@ const (
 	maxSharedKeys = 16
 	// valueOverhead is about what an answer adds to each value, and answerOverhead to all of them.
 	valueOverhead  = 24
-	answerOverhead = wire.HeaderSize + 48
+	answerOverhead = wire.HeaderSize + 72
 	// maxAnswerBytes leaves room for values that are larger than expected.
 	maxAnswerBytes = txn.MaxSharedBytes * 7 / 8
 )
@@ -90,7 +90,7 @@ func (c *Coordinator) sendReads(now wire.Time) {
 			continue
 		}
 		k.result.Values = slices.Grow(k.result.Values, len(k.read.Keys))[:len(k.read.Keys)]
-		k.result.Consistent, k.result.Span = k.read.Linearizable, fastpath.Always()
+		k.result.Consistent, k.result.Window = k.read.Linearizable, fastpath.Window{}
 		how := txn.ReadOptions{Shared: true, Linearizable: k.read.Linearizable, ConfirmLater: k.read.ConfirmLater}
 		for i, key := range k.read.Keys {
 			shard, _ := k.layout.Of(key)
@@ -161,7 +161,7 @@ func (c *Coordinator) takeValues(k *call, b *batch, first, n int, done *coordina
 	for i := first; i < first+n; i++ {
 		v := &done.Values[i]
 		k.result.Values[b.members[i].key] = *v
-		k.result.Span = k.result.Span.And(c.SpanOf(done, b.shards[0], i))
+		k.result.Window = k.result.Window.And(c.WindowOf(done, b.shards[0], i))
 		// Each answer shows another moment, also two of one shard. Then a value counts only if it
 		// was current when the read began.
 		if unchanged := done.Consistent || v.Found && v.At.Op <= done.Known; n < len(k.read.Keys) && !unchanged {

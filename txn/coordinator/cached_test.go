@@ -149,7 +149,7 @@ var cachedRules = map[string]func(*kernelShard){
 		insist(!s.c.IsComplete(s.token), "a hit is used although the follower is in another view")
 		s.confirm(2, r.question, 0)
 		done := s.c.Ready().Done
-		insist(len(done) == 1 && fmt.Sprint(done[0].Values) == fmt.Sprint([]txn.Value{cachedValue}) && done[0].Span.From != 0, "completed: %+v", done)
+		insist(len(done) == 1 && fmt.Sprint(done[0].Values) == fmt.Sprint([]txn.Value{cachedValue}) && done[0].Window.Span().From != 0, "completed: %+v", done)
 		insist(s.c.Stats().CachedReads == 1, "%d hits are counted", s.c.Stats().CachedReads)
 	},
 	"hit-hides-loss": func(s *kernelShard) {
@@ -160,7 +160,7 @@ var cachedRules = map[string]func(*kernelShard){
 			r := s.get()
 			s.confirm(1, r.question, 0)
 			s.hit(r.head.Nonce, r.head.Tag)
-			span := s.c.Ready().Done[0].Span
+			span := s.c.Ready().Done[0].Window.Span()
 			insist(span.Holds() == holds, "a value from before a loss of data has the span %v", span)
 		}
 	},

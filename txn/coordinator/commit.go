@@ -25,10 +25,14 @@ type Commit struct {
 	// Counter is a contended key to which the work adds, or "". Package batch lets such commits
 	// wait for one turn together.
 	Counter string
+	// Interim is set if the work has only reads, and its transaction goes on afterwards.
+	Interim *Interim
 }
 
 // MayMerge reports whether nothing but its work can keep the commit from being merged with others.
-func (m *Commit) MayMerge() bool { return len(m.Scanned) == 0 && m.Turn == 0 && !m.Stamped }
+func (m *Commit) MayMerge() bool {
+	return len(m.Scanned) == 0 && m.Turn == 0 && !m.Stamped && m.Interim == nil
+}
 
 // Commit commits a transaction. Its keys and values must not change until it is complete. If it has
 // no writes, Commit must be called after all of its reads were answered.
@@ -40,7 +44,7 @@ func (c *Coordinator) Commit(now wire.Time, token uint64, m Commit) {
 		return
 	}
 	if !slices.ContainsFunc(parts, func(p Part) bool { return p.Work.NeedsLog() }) {
-		c.validate(now, token, parts)
+		c.validate(now, token, parts, m.Interim)
 		return
 	}
 	c.begin(now, token, parts, deletesOnly, m.Stamped, m.Turn)

@@ -15,6 +15,8 @@ type read struct {
 	requests []*request // unanswered, in the order in which they were sent
 	round    *Watched   // of a watch
 	turn     *openTurn  // of a request for one
+	interim  *Interim   // of such a validation
+	began    fastpath.Tick
 	// shared and confirmLater are the same as in [txn.ReadOptions].
 	shared, confirmLater bool
 	// ReadResult has the answers so far.
@@ -46,8 +48,9 @@ func (c *Coordinator) Read(now wire.Time, token uint64, r txn.KeyRead) {
 	body.ForUpdate = body.ForUpdate && len(parts) == 1 // reads of several shards could wait for each other
 	body.Small, body.Restore = c.cfg.countsAsSmall(token), c.restore
 	rd := newRead(token, &body.ReadOptions, len(r.Keys), len(parts))
-	if body.Time == 0 {
-		rd.Span = fastpath.Span{From: 1, To: c.ticks.now}
+	rd.began = c.ticks.now
+	if body.Time != 0 {
+		rd.Window = fastpath.At(body.Time)
 	}
 	for i := range parts {
 		part := &parts[i]
@@ -95,12 +98,20 @@ func (cfg *Config) countsAsSmall(token uint64) bool {
 	return cfg.CountsAsSmall != nil && cfg.CountsAsSmall(token)
 }
 
-// validate asks each shard whether everything that a read-only transaction has read is unchanged.
-func (c *Coordinator) validate(now wire.Time, token uint64, parts []Part) {
-	rd := &read{token: token}
+// validate asks each shard whether everything that a transaction has read is unchanged. interim may
+// be nil.
+func (c *Coordinator) validate(now wire.Time, token uint64, parts []Part, interim *Interim) {
+	rd := &read{token: token, interim: interim}
+	if interim != nil { // its tick is later than that of each read which has begun
+		c.ticks.now++
+		rd.began = c.ticks.now
+	}
 	for i := range parts {
 		req := c.addRequest(rd, wire.KindValidate, parts[i].Shard)
 		body := txn.ValidateRequest{Nonce: req.nonce, Work: parts[i].Work, Ownership: req.version, Restore: c.restore}
+		if interim != nil {
+			body.Interim, body.After, body.Until = true, interim.After, interim.Until
+		}
 		var size txn.Size
 		size.Add(&body.Work)
 		body.Asks = c.asks(now, req, true, size.KeyBytes)
@@ -242,7 +253,6 @@ func (req *request) takeValues(now wire.Time, c *Coordinator, from Target, r *tx
 			v.Value = append(make([]byte, 0, len(v.Value)), v.Value...)
 		}
 	}
-	shard := req.shard
 	if several := len(req.slots) < len(req.read.Values); several && !unchangedSince(req.known, r) {
 		req.read.Consistent = false
 	}
@@ -253,7 +263,10 @@ func (req *request) takeValues(now wire.Time, c *Coordinator, from Target, r *tx
 		req.onTurn(now, r)
 	}
 	req.read.Reserved = r.Granted
-	c.ticks.learn(req.read, shard, confirmed, r.Applied, r.Changed)
+	c.ticks.learn(req, confirmed, age{r.Applied, r.Changed, r.Written, r.Clock})
+	if len(req.read.Values) == 1 { // the answer of a kernel has no timestamps
+		c.ticks.narrowToValue(&req.read.Window, req.shard, &req.read.Values[0])
+	}
 	c.answered(now, req, from, ResultValues)
 }
 
@@ -277,6 +290,9 @@ func (c *Coordinator) onValidated(now wire.Time, from Target, body []byte) {
 	}
 	if ok, _ := c.accepts(now, req, from, wire.KindValidateReply, body, r.Terms); !ok {
 		return
+	}
+	if rd := req.read; rd.interim != nil {
+		rd.interim.take(&r, rd.began)
 	}
 	if !r.Valid {
 		req.Answered(now, from.Replica)

@@ -76,6 +76,7 @@ func (c *Coordinator) onTxnReply(now wire.Time, from Target, body []byte) {
 		c.sessionRefused(now, shard, r.Status)
 		return
 	}
+	c.ticks.hear(shard, r.Applied) // so the client's own writes cost its reads no validation
 	t := c.unfinished[r.ID.Seq]
 	if t == nil {
 		c.ignore(IgnoredLate)

@@ -111,11 +111,11 @@ type ReadResult struct {
 	// read. A transaction that does nothing else needs no validation. For a shared read it means
 	// that no value has changed since the read began.
 	Consistent bool
-	// Span says when the Values or Pages were current. A transaction that only reads needs no
-	// validation if its spans have an instant in common.
-	Span fastpath.Span
-	// Doubt is set after a read with ConfirmLater. Consistent and Span hold only if [Config.Doubts]
-	// confirms it.
+	// Window says when the Values or Pages were true. A transaction that only reads needs no
+	// validation if the spans of its windows have an instant in common.
+	Window fastpath.Window
+	// Doubt is set after a read with ConfirmLater. Consistent and the To of the Window hold only if
+	// [Config.Doubts] confirms it.
 	Doubt fastpath.Doubt
 	// Reserved means that other reads for update wait for this transaction to commit or validate.
 	Reserved bool

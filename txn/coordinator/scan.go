@@ -37,8 +37,8 @@ func (c *Coordinator) Scan(now wire.Time, token uint64, s Scan) {
 	if !c.admit(token, c.limitFor(false).callers) {
 		return
 	}
-	rd, pages := &read{token: token, confirmLater: s.ConfirmLater}, s.Pages
-	rd.ReadResult = ReadResult{Pages: make([]txn.ScanReply, len(pages)), Consistent: true, Span: fastpath.Span{From: 1, To: c.ticks.now}}
+	rd, pages := &read{token: token, confirmLater: s.ConfirmLater, began: c.ticks.now}, s.Pages
+	rd.ReadResult = ReadResult{Pages: make([]txn.ScanReply, len(pages)), Consistent: true}
 	for i := range pages {
 		req := c.addRequest(rd, wire.KindScan, pages[i].Shard)
 		if pages[i].Copy {
@@ -48,7 +48,7 @@ func (c *Coordinator) Scan(now wire.Time, token uint64, s Scan) {
 		body.Nonce, body.Ownership, body.Asks = req.nonce, req.version, false
 		body.Small, body.Restore = c.cfg.countsAsSmall(token), c.restore
 		if body.Time != 0 || body.Copy {
-			rd.Span = fastpath.Span{}
+			rd.Window = fastpath.At(body.Time)
 		} else {
 			body.Asks = c.asks(now, req, body.Linearizable, len(body.Start)+len(body.End)+len(body.Equal))
 		}
@@ -80,8 +80,11 @@ func (c *Coordinator) onPage(now wire.Time, from Target, body []byte) {
 	}
 	rd.Pages[req.slots[0]] = r
 	rd.Consistent = rd.Consistent && pageIsCurrent(&r, req.known, len(rd.Pages) == 1)
-	if shard := c.shard(from.Shard); req.Shard == shard.route { // a copy may still await a rollback
-		c.ticks.learn(rd, shard, confirmed && r.Linearizable, r.At.Op, r.Changed)
+	if !r.Linearizable && r.Clock == 0 { // it does not say when its keys have changed
+		r.Changed = r.At.Op
+	}
+	if req.Shard == req.shard.route { // a copy may still await a rollback
+		c.ticks.learn(req, confirmed && r.Linearizable, age{r.At.Op, r.Changed, r.Written, r.Clock})
 	}
 	c.answered(now, req, from, ResultValues)
 }

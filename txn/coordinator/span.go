@@ -2,44 +2,78 @@ package coordinator
 
 import (
 	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn"
 	"github.com/anodekv/anode/txn/fastpath"
 )
 
-// ticks is the logical time of the client, for [ReadResult.Span].
+// ticks is the logical time of the client, for [ReadResult.Window].
 type ticks struct {
 	now      fastpath.Tick
 	layoutAt fastpath.Tick // of the last change of the layout
 }
 
-// learn takes what an accepted answer says: its shard has applied an op, and its keys have not
-// changed after another one.
-func (t *ticks) learn(rd *read, shard *shard, confirmed bool, applied, changed wire.Op) {
+// age is what an answer says about the age of its keys, see [txn.ReadReply].
+type age struct {
+	applied, changed wire.Op
+	written, clock   txn.Timestamp
+}
+
+// hear takes an op that a shard has applied.
+func (t *ticks) hear(shard *shard, applied wire.Op) {
 	if applied > shard.applied {
 		t.now++
 		shard.applied = applied
 		shard.heard.Add(applied, t.now)
 	}
-	if !confirmed || applied == 0 || applied.Generation() != shard.applied.Generation() {
-		rd.Span = fastpath.Span{}
-	} else if rd.Span.From != 0 {
-		rd.Span.From = max(rd.Span.From, t.since(shard, changed))
-	}
 }
 
-// since returns from when on a value was true that is still there, and has not changed after an op.
-// A move carries no tombstones, so nothing is known about the time before the present layout.
-func (t *ticks) since(shard *shard, changed wire.Op) fastpath.Tick {
-	if at := shard.heard.Since(changed); at != 0 {
-		return max(at, t.layoutAt)
+// learn takes an accepted answer, and adds it to the window of its read.
+func (t *ticks) learn(req *request, confirmed bool, a age) {
+	shard, rd := req.shard, req.read
+	t.hear(shard, a.applied)
+	if !req.fast.present {
+		return
 	}
-	return t.now + 1
+	w := fastpath.Window{From: t.now + 1}
+	w.SetTimestamps(a.written, a.clock)
+	if a.applied != 0 && a.applied.Generation() == shard.applied.Generation() {
+		if a.clock != 0 {
+			shard.heard.AddClock(a.applied, a.clock)
+		}
+		t.narrow(&w, shard, a.changed)
+		if confirmed {
+			w.To = rd.began
+		}
+	}
+	rd.Window = rd.Window.And(w)
 }
 
-// SpanOf is [ReadResult.Span] for one value of a shared read at a shard.
-func (c *Coordinator) SpanOf(done *Completion, shard wire.ShardID, value int) fastpath.Span {
-	span, v := done.Span, &done.Values[value]
-	if span.From != 0 && v.Found {
-		span.From = c.ticks.since(c.shard(shard), v.At.Op)
+// narrow lets the window of keys begin earlier, because they have not changed after an op. It
+// returns a clock that the shard had after that op, or 0. A move carries no tombstones, so nothing
+// is known about the time before the present layout.
+func (t *ticks) narrow(w *fastpath.Window, shard *shard, changed wire.Op) (clock txn.Timestamp) {
+	at, clock := shard.heard.Since(changed)
+	if at != 0 {
+		w.From = min(w.From, max(at, t.layoutAt))
 	}
-	return span
+	return clock
+}
+
+// WindowOf is [ReadResult.Window] for one value of a read at one shard. It does not depend on the
+// other values, which may be newer, and belong to other callers.
+func (c *Coordinator) WindowOf(done *Completion, shard wire.ShardID, value int) fastpath.Window {
+	w := done.Window
+	c.ticks.narrowToValue(&w, c.shard(shard), &done.Values[value])
+	return w
+}
+
+// narrowToValue is narrow for a key that exists. No version is later than the clock that its shard
+// had afterwards. That does not hold for the delete of an absent key, which may lie elsewhere.
+func (t *ticks) narrowToValue(w *fastpath.Window, shard *shard, v *txn.Value) {
+	if !v.Found {
+		return
+	}
+	if clock := t.narrow(w, shard, v.At.Op); clock != 0 {
+		w.Written = min(w.Written, clock)
+	}
 }

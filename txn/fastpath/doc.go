@@ -11,7 +11,8 @@
 //
 // A transaction uses the answer at once, and keeps a [Doubt] until its end.
 //
-// A [Span] shows that several confirmed answers were true at one moment. A [Rule] chooses the path.
+// A [Span] shows that several confirmed answers were true at one moment, and a [Window] that they
+// belong to one consistent state. A [Rule] chooses the path.
 //
 // The leader's kernel can answer reads, too. The package has what a leader and its clients say to
 // each other about these reads ([Offer]), and the client's rule for using them. Package

@@ -26,6 +26,8 @@ var rules = []struct {
 	{"far-shard-is-a-queue each-shard-learns-alone", shardsHaveTheirOwnDistance},
 	{"proposal-slows-its-rival", nearProposalsMustGain},
 	{"span-of-last-read span-across-generations", spansEndAtChanges},
+	{"new-answer-may-be-stale old-answers-may-be-stale shards-of-one-read-untested", windowsAdmitPairs},
+	{"clock-of-earlier-op", clocksBoundOps},
 }
 
 func TestRules(t *testing.T) {
@@ -182,11 +184,12 @@ func spansEndAtChanges() string {
 		h.Add(op+1, Tick(op+1))
 	}
 	for op := wire.Op(1); op <= 1000; op++ {
-		if at := h.Since(op); at < Tick(op) || (op == 1 || op > 1000-maxNews/2) && at != Tick(op) {
+		if at, _ := h.Since(op); at < Tick(op) || (op == 1 || op > 1000-maxNews/2) && at != Tick(op) {
 			return fmt.Sprintf("op %d was known at %d", op, at)
 		}
 	}
-	if h.Add(wire.Generation(1).Base()+1, 2000); h.Since(1) != 2000 {
+	h.Add(wire.Generation(1).Base()+1, 2000)
+	if at, _ := h.Since(1); at != 2000 {
 		return "an op of a lost generation counts"
 	}
 	return ""

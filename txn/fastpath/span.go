@@ -1,9 +1,12 @@
 package fastpath
 
-import "github.com/anodekv/anode/internal/wire"
+import (
+	"github.com/anodekv/anode/internal/wire"
+	"github.com/anodekv/anode/txn"
+)
 
 // Tick is a logical time of one client. It begins at 1, and rises whenever the client learns that a
-// shard has applied more, or that slots have moved.
+// shard has applied more, or that slots have moved, and before an interim validation.
 type Tick uint64
 
 // Span says when the result of a confirmed read was true: from the time at which the client knew
@@ -40,6 +43,8 @@ type Heard struct {
 type news struct {
 	op wire.Op
 	at Tick
+	// clock is one that the shard had at the op or later, or 0.
+	clock txn.Timestamp
 }
 
 // Add records an op that is higher than all before. Ops of earlier generations prove nothing,
@@ -54,15 +59,25 @@ func (h *Heard) Add(op wire.Op, at Tick) {
 		}
 		h.news = append(h.news[:maxNews/4], h.news[maxNews/2:]...)
 	}
-	h.news = append(h.news, news{op, at})
+	h.news = append(h.news, news{op: op, at: at})
 }
 
-// Since returns a time at which the client knew that an op was applied, or 0.
-func (h *Heard) Since(op wire.Op) Tick {
-	for _, n := range h.news {
-		if n.op >= op {
-			return n.at
+// AddClock records the clock that the shard had at an op.
+func (h *Heard) AddClock(op wire.Op, clock txn.Timestamp) {
+	for i := len(h.news) - 1; i >= 0 && h.news[i].clock == 0; i-- {
+		if h.news[i].op <= op {
+			h.news[i].clock = clock
 		}
 	}
-	return 0
+}
+
+// Since returns a time at which the client knew that an op was applied, and a timestamp that no
+// commit up to that op exceeds. Each is 0 if it is unknown.
+func (h *Heard) Since(op wire.Op) (Tick, txn.Timestamp) {
+	for _, n := range h.news {
+		if n.op >= op {
+			return n.at, n.clock
+		}
+	}
+	return 0, 0
 }

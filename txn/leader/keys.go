@@ -69,7 +69,8 @@ func (keysQuery) answer(l *Leader, r *read, w *waiter) {
 	for _, key := range r.Keys {
 		var v txn.Value
 		if r.Time == 0 {
-			v = l.state.Value(key)
+			present := participant.PresentOf(l.state, key)
+			v, reply.Written = present.Value, max(reply.Written, present.Written)
 			reply.Applied, reply.Changed = l.state.Applied(), max(reply.Changed, l.shard.LastChange(key, &v))
 			r.takeUncommitted(l.order, reply, key, &v)
 		} else {
@@ -111,10 +112,20 @@ func (l *Leader) sendValues(r *read, w *waiter, reply *txn.ReadReply, size int) 
 	if reply.Uncommitted != 0 || l.shard.NotDurable.Has(reply.Changed) {
 		reply.Applied = 0 // so the client must validate the read
 	}
+	if r.Time == 0 {
+		reply.Written, reply.Clock = trueFromTo(l.state, reply.Written)
+	}
 	reply.Terms = l.fast.terms(r)
 	if r.Cache != 0 {
 		reply.Cache = l.Cache.offer(r, reply)
 	}
 	l.traffic.Of(r.kind).addCalls(l.now.Sub(r.since), r.calls(reply))
 	l.reply(r.from, wire.KindReadReply, l.replies.appendSized(size, func(to []byte) []byte { return txn.ReadReplyBody.Append(to, reply) }))
+}
+
+// trueFromTo returns the timestamps of an answer about the present, whose keys have not changed
+// after a time. The horizon can be ahead of the clock, and the clock of a new shard is 0.
+func trueFromTo(state *participant.Reader, written txn.Timestamp) (from, to txn.Timestamp) {
+	clock := max(state.Clock(), 1)
+	return min(written, clock), clock
 }

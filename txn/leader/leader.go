@@ -120,8 +120,7 @@ type Leader struct {
 	rollback  rollback.Search
 	levels    levels
 	held      heldAnswers
-	// advanceAt is when the leader may next propose an Advance.
-	advanceAt wire.Time
+	advance   advancing
 	readers   readers // it outlasts a term
 	watches   watches.Set
 	users     users
@@ -173,7 +172,7 @@ func (l *Leader) reset() {
 		concurrency.Timeouts{Lock: l.cfg.LockTimeout, Read: l.cfg.ReadTimeout, Silence: l.cfg.turnSilence(l.recovery.Silence())})
 	l.garbage = garbageCollection{cfg: &l.cfg, state: l.state, memory: &l.memory, disk: &l.disk, readers: &l.readers}
 	l.memory.wanted, l.memory.wantedUntil = 0, 0
-	l.advanceAt = 0
+	l.advance = advancing{}
 	l.watches = watches.New(&l.shard)
 	l.users.confirmedUntil, l.users.spreadAt = 0, 0
 	l.shard.Others.Sender = route.New(route.Config{Replicas: l.cfg.Replicas, Rand: l.cfg.Rand, Out: &l.ready.Ask})

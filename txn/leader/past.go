@@ -43,6 +43,16 @@ func (l *Leader) firstTimeOfDay() txn.Timestamp {
 	return l.state.Undated()
 }
 
+// advancing is the state of the entries that move the clock.
+type advancing struct {
+	at wire.Time     // when the leader may propose the next one
+	to txn.Timestamp // the latest time for which a validation has waited
+}
+
+// hurry lets the next entry leave now, and move the clock past a time of another shard. So a
+// transaction waits for one entry, and not for the wall clocks.
+func (a *advancing) hurry(now wire.Time, to txn.Timestamp) { a.at, a.to = now, max(a.to, to) }
+
 // advanceClock proposes an entry that moves the clock if a read waits for it. The same entry
 // tells the log which commits are durable.
 func (l *Leader) advanceClock(now wire.Time) {
@@ -50,13 +60,13 @@ func (l *Leader) advanceClock(now wire.Time) {
 	if !wanted || now < at {
 		return
 	}
-	l.advanceAt = now.Add(times.AdvanceInterval)
-	l.proposeOwn(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{Durable: l.shard.Proof()}))
+	l.advance.at = now.Add(times.AdvanceInterval)
+	l.proposeOwn(wire.KindAdvance, twopc.AdvanceBody.Append(nil, &twopc.Advance{To: l.advance.to, Durable: l.shard.Proof()}))
 }
 
 func (l *Leader) nextAdvance() (at wire.Time, wanted bool) {
 	if l.order.Count(concurrency.Clock) > 0 {
-		return l.advanceAt, true
+		return l.advance.at, true
 	}
-	return l.advanceAt.Add(times.ProofDelay), l.role == leading && l.shard.Proof() != 0
+	return l.advance.at.Add(times.ProofDelay), l.role == leading && l.shard.Proof() != 0
 }

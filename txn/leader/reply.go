@@ -40,6 +40,9 @@ func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 			ID: id, Status: result.Status, Time: result.Time, Key: result.Key, Early: l.wantsProposals(), Level: l.state.Level(),
 			Failure: result.Failure, Sums: result.Sums, Denial: []byte(result.Denial),
 		}
+		if m.Status == txn.StatusCommitted {
+			m.Applied = l.state.Applied()
+		}
 		if m.Early {
 			m.Saves = l.cfg.earlySaves(l.fast.commits.Time())
 		}

@@ -96,6 +96,11 @@ func (q *scanQuery) answer(l *Leader, r *read, w *waiter) {
 	if l.shard.NotDurable.Has(page.Changed) {
 		page.Changed = math.MaxUint64 // so the page saves no validation
 	}
+	if q.Time == 0 && !q.Copy {
+		page.Written, page.Clock = trueFromTo(l.state, page.Written)
+	} else {
+		page.Written, page.Changed = 0, 0
+	}
 	page.Terms = l.fast.terms(r)
 	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
 	l.reply(r.from, wire.KindScanReply, l.replies.appendSized(size+len(page.Next), func(to []byte) []byte { return txn.ScanReplyBody.Append(to, &page) }))
@@ -114,10 +119,9 @@ func (l *Leader) page(s *txn.ScanRequest) (page txn.ScanReply, blocked []byte) {
 		l.fill(&page, s, start, end)
 		return page, nil
 	}
-	if s.Linearizable {
-		// A key whose tombstone was removed has left no trace, and may have been in any range.
-		page.Linearizable, page.Changed = true, l.state.Store().Floor().Op
-	}
+	// A key whose tombstone was removed has left no trace, and may have been in any range.
+	page.Linearizable, page.Changed = s.Linearizable, l.state.Store().Floor().Op
+	page.Written = participant.Traceless(l.state)
 	lock, locked := l.order.LockedIn(s.Time, s.Start, s.End, s.Reverse)
 	if locked {
 		endBefore(&page, s, lock)
@@ -161,9 +165,8 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 			return true
 		}
 		visits++
-		if page.Linearizable {
-			page.Changed = max(page.Changed, v.At.Op) // also of a tombstone
-		}
+		page.Changed = max(page.Changed, v.At.Op) // also of a tombstone
+		page.Written = max(page.Written, v.Time)
 		switch {
 		case !wanted:
 		case s.CountOnly:
@@ -181,6 +184,7 @@ func (l *Leader) fill(page *txn.ScanReply, s *txn.ScanRequest, start, end []byte
 func count(page *txn.ScanReply, c mvcc.Count) (full bool) {
 	page.Count, page.Bytes = c.Keys, c.Bytes
 	page.Changed = max(page.Changed, c.Changed)
+	page.Written = max(page.Written, c.Written)
 	if c.Next != nil {
 		page.More, page.Next = true, c.Next
 	}

@@ -26,12 +26,14 @@ func (l *Leader) answerShared(r *read, w *waiter) {
 	defer l.pool.putReadReply()
 	reply.Nonce, reply.Applied = r.nonce, l.state.Applied()
 	for i, key := range r.Keys {
-		v := l.state.Value(key)
+		present := participant.PresentOf(l.state, key)
+		v := present.Value
 		if l.skips(r, key) || size+len(v.Value) > txn.MaxSharedBytes {
 			v = txn.Value{}
 			reply.Skipped |= 1 << i
 		} else {
 			reply.Changed = max(reply.Changed, l.shard.LastChange(key, &v))
+			reply.Written = max(reply.Written, present.Written)
 		}
 		reply.Values = append(reply.Values, v)
 		size += bytesPerValue + len(v.Value)

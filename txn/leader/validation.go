@@ -8,7 +8,7 @@ import (
 	"github.com/anodekv/anode/txn/participant"
 )
 
-// validation asks whether the reads of a read-only transaction are still valid.
+// validation asks whether the reads of a transaction are still valid.
 type validation struct{ txn.ValidateRequest }
 
 func (l *Leader) validate(from wire.Caller, body []byte) {
@@ -59,9 +59,23 @@ func (q *validation) size(*read) (size txn.Size) {
 	return size
 }
 
-func (q *validation) answer(l *Leader, r *read, _ *waiter) {
+func (q *validation) answer(l *Leader, r *read, w *waiter) {
 	ok, key := l.state.Valid(&q.Work)
-	l.order.Validated(&q.Work, ok)
+	if ok && q.After > l.state.Clock() && q.After < l.state.Reach(l.wall()) {
+		l.advance.hurry(l.now, q.After)
+		l.waitRead(r, w, concurrency.Event{Cause: concurrency.Clock, Value: uint64(q.After)})
+		return
+	}
+	var clock txn.Timestamp
+	switch {
+	case q.Until:
+		ok, key, clock = true, nil, participant.TrueUntil(l.state, &q.Work)
+	case q.Interim:
+		clock = l.state.Clock()
+	}
+	if !q.Interim || !ok {
+		l.order.Validated(&q.Work, ok)
+	}
 	l.traffic.countAnswer(r.kind, l.now.Sub(r.since))
 	if !ok {
 		if _, locked := l.state.Writer(key); locked {
@@ -69,7 +83,7 @@ func (q *validation) answer(l *Leader, r *read, _ *waiter) {
 		}
 		l.countConflict(key)
 	}
-	body := txn.ValidateReplyBody.Append(nil, &txn.ValidateReply{Nonce: r.nonce, Valid: ok, Key: key, Terms: l.fast.terms(r)})
+	body := txn.ValidateReplyBody.Append(nil, &txn.ValidateReply{Nonce: r.nonce, Valid: ok, Key: key, Terms: l.fast.terms(r), Clock: clock})
 	if !ok || !l.shard.TouchesNotDurable(&q.Work) {
 		l.reply(r.from, wire.KindValidateReply, body)
 		return

@@ -79,6 +79,21 @@ func (r *Reader) find(v *Version, l *leaf, i int, pos txn.Position, time txn.Tim
 	return true
 }
 
+// FirstChange returns the time of the oldest version of a key that is after a position. ok is false
+// if the store has none.
+func (r *Reader) FirstChange(key []byte, since txn.Position) (time txn.Timestamp, ok bool) {
+	l, i := r.get(key)
+	if l == nil || !l.record(i).after(since, Now) {
+		return 0, false
+	}
+	first := l.record(i)
+	later := func(o old) bool { return o.record().after(since, Now) }
+	if o, ok := r.past.get(first.older()); ok && later(o) {
+		first = r.past.oldestWith(o, later).record()
+	}
+	return first.time(), true
+}
+
 // VersionsFrom visits the versions of the keys from start on, in the order of [Reader.Chains],
 // until visit returns false. It leaves out the oldest skip versions of the first key. index counts
 // the versions of each key, and v is valid until the next call.

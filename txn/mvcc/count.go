@@ -27,8 +27,10 @@ func (l *leaf) forgetTotals() {
 type Count struct {
 	// Keys counts the keys that have a value, and Bytes is their size with the values.
 	Keys, Bytes uint64
-	// Changed is at least the last op that has written or deleted a key in the counted range.
+	// Changed and Written are at least the op and the time of the last write or delete of a key in
+	// the counted range.
 	Changed wire.Op
+	Written txn.Timestamp
 	// Next is where the counted range ends, or nil if the count is complete.
 	Next []byte
 }
@@ -112,6 +114,7 @@ func (c *counter) addLeaf(l *leaf, from int, reachesEnd bool) {
 			c.Bytes += uint64(len(l.record(i).key()) + len(v.Value))
 		}
 		c.Changed = max(c.Changed, v.At.Op)
+		c.Written = max(c.Written, v.Time)
 	}
 	c.steps -= to - from
 	if whole {
@@ -123,6 +126,7 @@ func (c *counter) addTotal(t total, w written) {
 	c.Keys += uint64(t.keys)
 	c.Bytes += t.bytes
 	c.Changed = max(c.Changed, w.op)
+	c.Written = max(c.Written, w.time)
 	c.steps--
 }
 

@@ -44,6 +44,8 @@ func LatestClock(command Command, clock, wall, reach txn.Timestamp) txn.Timestam
 		claimed = c.Message.After
 	case *Commit:
 		claimed = c.Message.Time
+	case *Advance:
+		claimed = c.Message.To
 	case *load:
 		moved = c.message.Time
 	}

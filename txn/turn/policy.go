@@ -16,6 +16,9 @@ const (
 // Attempt describes one call of a transaction's function that has met a conflict.
 type Attempt struct {
 	Wrote bool
+	// MayWrite: the conflict has stopped a function that may write, before it has shown its keys.
+	// If that happens in its turn, too, it runs to its end at a timestamp.
+	MayWrite bool
 	// Small: it has at most [txn.MaxQueuedKeys] keys. If it has scanned, it has read one page of
 	// each shard, and written nothing.
 	Small bool
@@ -56,6 +59,8 @@ func (p *Policy) Lost(run Attempt) Step {
 	p.wrote, p.longest = p.wrote || run.Wrote, max(p.longest, run.Took)
 	switch {
 	case run.Small && p.lost <= optimisticRetries:
+	case run.MayWrite && p.step < Insist && run.Took <= MaxLength:
+		p.step = Insist
 	case !p.wrote:
 		p.step = min(max(p.step+1, Hold), HoldAll)
 	case run.Took > MaxLength && p.step == Insist:

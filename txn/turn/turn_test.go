@@ -60,10 +60,13 @@ func TestManyKeysBecomeRangesWithinTheirPrefixes(t *testing.T) {
 
 func TestSteps(t *testing.T) {
 	for run, steps := range map[Attempt][]Step{
-		{Small: true}:                      {Retry, Hold, HoldPrefix, HoldAll, HoldAll},
-		{}:                                 {Hold, HoldPrefix},
-		{Small: true, Wrote: true}:         {Retry, Take, Insist, Insist},
-		{Wrote: true, Took: 2 * MaxLength}: {Take, Insist, Retry, Retry},
+		{Small: true}:                         {Retry, Hold, HoldPrefix, HoldAll, HoldAll},
+		{}:                                    {Hold, HoldPrefix},
+		{Small: true, Wrote: true}:            {Retry, Take, Insist, Insist},
+		{Small: true, MayWrite: true}:         {Retry, Insist, Hold, HoldPrefix},
+		{MayWrite: true, Took: 2 * MaxLength}: {Hold, HoldPrefix},
+		{Wrote: true, MayWrite: true}:         {Insist, Insist},
+		{Wrote: true, Took: 2 * MaxLength}:    {Take, Insist, Retry, Retry},
 	} {
 		var p Policy
 		for i, want := range steps {
