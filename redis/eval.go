@@ -105,14 +105,18 @@ func (s *server) evaluate(ctx context.Context, tx *client.Txn, u *acl.User, e *e
 	if err := e.guesses.Preload(ctx, s.db, keys); err != nil {
 		return err
 	}
+	verify := func() error { return e.guesses.Verify(ctx) } // a wrong guess can make a script loop
 	err := e.script.Run(ctx, script.Call{
-		Keys: args[3 : 3+e.keys], Args: args[3+e.keys:], Log: log,
+		Keys: args[3 : 3+e.keys], Args: args[3+e.keys:], Log: log, Check: verify,
 		Limits: script.Limits{Time: s.ScriptTimeout, HeapBytes: uint64(min(scriptHeapBytes, s.budget.Limit()/2))},
 		Command: func(args [][]byte, w *resp.Writer) error {
 			return s.guard(func() error { return s.runForScript(ctx, tx, u, e, args, w) })
 		},
 	}, w)
 	if errors.Is(err, script.ErrLimit) {
+		if wrong := verify(); wrong != nil {
+			return wrong
+		}
 		e.stopped = err
 		log.Warn("a script has exceeded a limit and has no effect", "sha1", e.script.SHA, "key", firstKey(keys), "error", err)
 	}

@@ -43,9 +43,6 @@ func (s *server) update(ctx context.Context, requests []*request, attempt func(c
 	err := s.db.Update(ctx, guessing, attemptsOf(requests)...)
 	if cautious = errors.Is(err, command.ErrWrongGuess); cautious {
 		s.wrongGuesses.Add(1)
-		for _, e := range scripts {
-			e.stopped = nil
-		}
 		err = s.db.Update(ctx, guessing, attemptsOf(requests)...)
 	}
 	if err == nil {

@@ -185,6 +185,7 @@ func (c *conn) readWatched(names [][]byte) error {
 		c.watched, c.watchedKeys = c.s.db.Begin(), map[string]bool{}
 		c.memory.watched.Release()
 		extra.Of(c.watched).SetMeter(&c.memory.watched)
+		extra.Of(c.watched).SetUnobserved()
 	}
 	var keys []string
 	for _, name := range names {
@@ -215,9 +216,13 @@ func (c *conn) unwatch() {
 // commitIfUnchanged runs fn as a transaction that also validates the watched keys. It returns
 // errWatched if they have changed.
 //
-// After another conflict it needs the turns of Update. Each attempt then reads the watched keys,
-// and checks that they had not changed until then. Its commit checks the rest of the time.
-func (s *server) commitIfUnchanged(ctx context.Context, m *multi, fn func(context.Context, *client.Txn) error) error {
+// After another conflict it needs the turns of Update. A script needs its consistent reads, because
+// the watched values may belong to no state.
+func (s *server) commitIfUnchanged(ctx context.Context, requests []*request, fn func(context.Context, *client.Txn) error) error {
+	m := requests[0].multi
+	if len(runnableScripts(requests)) > 0 {
+		return s.updateIfUnchanged(ctx, m, fn)
+	}
 	tx := m.watched.Fork()
 	defer tx.Rollback()
 	err := fn(ctx, tx)
@@ -232,6 +237,12 @@ func (s *server) commitIfUnchanged(ctx context.Context, m *multi, fn func(contex
 	case !errors.Is(err, client.ErrConflict):
 		return err
 	}
+	return s.updateIfUnchanged(ctx, m, fn)
+}
+
+// updateIfUnchanged is commitIfUnchanged with an Update. Each attempt reads the watched keys, and
+// checks that they had not changed until then. Its commit checks the rest of the time.
+func (s *server) updateIfUnchanged(ctx context.Context, m *multi, fn func(context.Context, *client.Txn) error) error {
 	keys := slices.Collect(maps.Keys(m.watchedKeys))
 	return s.db.Update(ctx, func(ctx context.Context, tx *client.Txn) error {
 		if err := extra.Of(tx).ReadVersions(ctx, keys); err != nil {

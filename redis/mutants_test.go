@@ -51,6 +51,9 @@ func TestMutants(t *testing.T) {
 	for _, name := range []string{"strict-add-lenient", "strict-append-to-root", "unread-key-used", "steps-overflow"} {
 		catch(t, name, playSteps)
 	}
+	for name, play := range consistentScenarios {
+		catch(t, name, play)
+	}
 	catch(t, "late-refusal-answers-all", playLateRefusal)
 	for name, play := range trackingScenarios {
 		catch(t, name, func(t testing.TB) { play(start(t, Config{})) })

@@ -191,10 +191,14 @@ func (s *server) transact(ctx context.Context, requests []*request, mayQueue boo
 	memory := &requests[0].memory
 	*memory = s.budget.Account()
 	defer memory.Release()
+	hasScripts := len(runnableScripts(requests)) > 0
 	attempt := func(ctx context.Context, tx *client.Txn) error {
 		memory.Release()
 		extra.Of(tx).SetMeter(memory)
 		extra.Of(tx).SetRelated(encoding.ElementsOf)
+		if !hasScripts { // only a script can act on what it reads
+			extra.Of(tx).SetUnobserved()
+		}
 		takeBack(requests)
 		unread.begin(tx, &s.delegated, requests)
 		return s.guard(func() error {
@@ -236,7 +240,7 @@ func (s *server) transact(ctx context.Context, requests []*request, mayQueue boo
 func (s *server) repeat(ctx context.Context, requests []*request, writes bool, attempt func(context.Context, *client.Txn) error, mayQueue bool) error {
 	switch {
 	case requests[0].isConditional():
-		return s.commitIfUnchanged(ctx, requests[0].multi, attempt)
+		return s.commitIfUnchanged(ctx, requests, attempt)
 	case writes:
 		return s.update(ctx, requests, attempt)
 	case mayQueue:

@@ -79,8 +79,12 @@ func (g *Guesses) beginCommand(name string) {
 	}
 }
 
-// Verify reads the keys that were guessed. The transaction may commit only if it returns nil.
+// Verify reads the keys that were guessed. The transaction may commit only if it returns nil. g
+// may be nil.
 func (g *Guesses) Verify(ctx context.Context) error {
+	if g == nil {
+		return nil
+	}
 	if err := extra.Of(g.tx).ReadAssumed(ctx, g.guessed); err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func (l list) canCut() bool {
 // freeCut deletes the elements in a range that was cut off a list, and then the key of the range.
 // Unlike an abandoned range, it can be in use again.
 func (cl *cleaner) freeCut(ctx context.Context, key string, id encoding.ID, start, end string) error {
-	last := cl.db.Begin() // fails if the same range is cut off again
+	last := cl.begin() // fails if the same range is cut off again
 	defer last.Rollback()
 	values, err := last.GetAll(ctx, key)
 	if err != nil || len(values[0]) == 0 {
@@ -71,7 +71,7 @@ var errNoRoot = errors.New("the list has an owner key and no root")
 func (cl *cleaner) deleteOutside(ctx context.Context, id encoding.ID, name string, keys []string) error {
 	ctx, cancel := context.WithTimeout(ctx, passPause)
 	defer cancel()
-	tx, memory := cl.db.Begin(), cl.Budget.Account()
+	tx, memory := cl.begin(), cl.Budget.Account()
 	defer memory.Release()
 	defer tx.Rollback()
 	extra.Of(tx).SetMeter(&memory)

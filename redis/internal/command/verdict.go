@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/redis/internal/encoding"
 )
 
@@ -27,9 +28,16 @@ type verdict struct {
 	absent  string
 }
 
+// begin returns a transaction whose reads only serve as conditions of its deletes.
+func (cl *cleaner) begin() *client.Txn {
+	tx := cl.db.Begin()
+	extra.Of(tx).SetUnobserved()
+	return tx
+}
+
 // beginVerdict reads an owner key or the key of an abandoned range. Decide after that.
 func (cl *cleaner) beginVerdict(ctx context.Context, generations string, id encoding.ID, key string) (verdict, error) {
-	v := verdict{key: key, generations: generations, decided: cl.db.Begin(), absent: id.Elements()}
+	v := verdict{key: key, generations: generations, decided: cl.begin(), absent: id.Elements()}
 	if values, err := v.decided.GetAll(ctx, key); err != nil || values[0] == nil {
 		v.decided.Rollback()
 		return verdict{}, err

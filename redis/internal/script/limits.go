@@ -42,6 +42,7 @@ type Limits struct {
 type guard struct {
 	context.Context
 	limits Limits
+	check  func() error // see [Call]
 	began  time.Time
 	heap   uint64 // the least live heap at any check
 	err    error  // once it is set, each further instruction fails
@@ -55,8 +56,9 @@ var closed = func() chan struct{} {
 	return c
 }()
 
-func (g *guard) start(ctx context.Context, limits Limits) {
+func (g *guard) start(ctx context.Context, limits Limits, check func() error) {
 	g.Context, g.limits, g.began, g.heap, g.err = ctx, limits, time.Now(), ^uint64(0), nil
+	g.check = check
 	if g.timer == nil {
 		g.timer = time.AfterFunc(checkEvery, func() { g.due.Store(true) })
 	}
@@ -65,7 +67,7 @@ func (g *guard) start(ctx context.Context, limits Limits) {
 
 func (g *guard) stop() error {
 	g.timer.Stop()
-	g.Context = nil
+	g.Context, g.check = nil, nil
 	return g.err
 }
 
@@ -95,7 +97,10 @@ func (g *guard) measure() error {
 	case heap-g.heap > g.limits.HeapBytes:
 		return fmt.Errorf("%w: memory grew by more than %d MiB while it ran", ErrLimit, g.limits.HeapBytes>>20)
 	}
-	return g.Context.Err()
+	if err := g.Context.Err(); err != nil || g.check == nil {
+		return err
+	}
+	return g.check()
 }
 
 // check ends the script if it must stop, or if it is about to make a string of too many bytes. Each

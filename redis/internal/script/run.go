@@ -21,6 +21,9 @@ type Call struct {
 	// Command runs a command and appends one reply. It may keep args. If it returns an error, the
 	// script ends and cannot catch that.
 	Command func(args [][]byte, w *resp.Writer) error
+	// Check, if it is set, is called between instructions while a script runs for long. Its error
+	// ends the script like that of a command.
+	Check func() error
 	// Log receives the messages of redis.log.
 	Log *slog.Logger
 	// Limits bound the run.
@@ -57,7 +60,7 @@ type run struct {
 func (s *Script) Run(ctx context.Context, call Call, w *resp.Writer) error {
 	v := getVM()
 	v.run = run{Call: call, json: defaultJSON}
-	v.guard.start(ctx, call.Limits)
+	v.guard.start(ctx, call.Limits, call.Check)
 	v.globals.RawSetString("KEYS", v.strings(call.Keys))
 	v.globals.RawSetString("ARGV", v.strings(call.Args))
 
