@@ -3,6 +3,7 @@
 //
 //   - [Registers] checks that each key alone is a linearizable register. It uses porcupine.
 //   - [Transactions] checks that all transactions together are strictly serializable.
+//   - [Attempts] checks that transactions which did not commit have read consistent states.
 //   - [Bank] checks that every committed read of all accounts finds the same total.
 //   - [ExactlyOnce] checks that a list contains each acknowledged token once, and no token of an
 //     aborted transaction.

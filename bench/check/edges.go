@@ -47,11 +47,13 @@ func (o *order) addChainEdges(g *graph) {
 // addFragmentEdges adds edges between fragments whose order follows from real time: the first one
 // is overwritten by the second. Each fragment F gets a node that means "F's last version is
 // overwritten". The fragments, sorted by their last starts, get a chain of nodes that mean "before
-// the first version of this fragment and of all later ones".
-func (o *order) addFragmentEdges(g *graph) {
+// the first version of this fragment and of all later ones". It returns the nodes of the first
+// kind, by those last versions.
+func (o *order) addFragmentEdges(g *graph) (overwritten map[int32]int32) {
 	if len(o.fragments) < 2 {
-		return
+		return nil
 	}
+	overwritten = make(map[int32]int32, len(o.fragments))
 	sorted := o.sortedByMaxStart()
 	suffix := make([]int32, len(sorted)+1)
 	suffix[len(sorted)] = none
@@ -66,6 +68,7 @@ func (o *order) addFragmentEdges(g *graph) {
 			by = fromValues // what was before all writes is older than they are
 		}
 		past := o.addPastNode(g, &sorted[i], by)
+		overwritten[sorted[i].tail] = past
 		from := firstAfter(sorted, sorted[i].minEnd)
 		for j := from; j < i; j++ {
 			o.addHeadEdge(g, past, &sorted[j])
@@ -75,6 +78,7 @@ func (o *order) addFragmentEdges(g *graph) {
 		}
 		g.add(past, suffix[max(from, i+1)], edgeCarry, label{})
 	}
+	return overwritten
 }
 
 func (o *order) addHeadEdge(g *graph, from int32, f *fragment) {

@@ -87,7 +87,7 @@ type Outcome uint8
 const (
 	// Committed: everything took effect between Start and End.
 	Committed Outcome = iota + 1
-	// Aborted: nothing took effect. The reads of aborted transactions are not checked.
+	// Aborted: nothing took effect. Only [Attempts] checks the reads of such transactions.
 	Aborted
 	// Unknown: all or nothing takes effect, at any time after Start.
 	Unknown

@@ -55,6 +55,8 @@ const (
 	LostUpdate AnomalyKind = "lost update"
 	// DirtyRead is a read of a value that nobody wrote.
 	DirtyRead AnomalyKind = "read of a value never written"
+	// TornRead is an attempt whose reads belong to no consistent state (found by [Attempts]).
+	TornRead AnomalyKind = "torn read"
 	// DuplicateWrite is one token that took effect twice.
 	DuplicateWrite AnomalyKind = "duplicate write"
 	// LostWrite is an acknowledged token that is missing at the end (found by [ExactlyOnce]).

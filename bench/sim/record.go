@@ -41,6 +41,8 @@ type record struct {
 	stamp   client.Stamp
 	runs    int
 	ended   bool
+	// pipelined means that it has the option of that name.
+	pipelined bool
 }
 
 // attempt is one run.
@@ -81,7 +83,7 @@ func (r *record) Options(readOnly bool) (all []client.Option) {
 		all = append(all, client.Priority(client.Urgency(w.rand.Intn(3)-1)))
 	}
 	if !readOnly && r.s.rushes != nil && w.chance(0.5) {
-		all = append(all, client.Pipelined())
+		all = append(all, r.Pipelined())
 	}
 	if !readOnly && w.chance(stampShare) {
 		all = append(all, client.StampTo(&r.stamp))
@@ -89,10 +91,16 @@ func (r *record) Options(readOnly bool) (all []client.Option) {
 	return all
 }
 
+func (r *record) Pipelined() client.Option {
+	r.pipelined = true
+	return client.Pipelined()
+}
+
 // Reset lets the next attempt begin when the function of the last one has returned. The SDK may
 // have chosen its timestamp at any time since.
 func (r *record) Reset() {
 	next := &attempt{of: r, txn: check.Txn{Client: r.txn.Client, Start: max(r.txn.Start, int64(r.sealedAt))}}
+	r.keepReads()
 	if r.sealed {
 		r.enter(check.Aborted)
 	}
@@ -218,6 +226,9 @@ func (r *record) abandon() {
 
 func (r *record) end(outcome check.Outcome) {
 	r.ended = true
+	if outcome != check.Committed {
+		r.keepReads()
+	}
 	r.enter(outcome)
 }
 

@@ -70,13 +70,15 @@ type simulation struct {
 	history                 check.History
 	// attempts has more about the transactions of the history, by their index. Expiries have none.
 	attempts map[int]*attempt
-	mix      []workload
-	owner    tenure // the latest one of the lock
-	memory   memory
-	sums     sumChecks
-	report   Report
-	cut      Cut
-	stopping bool // clients start no new transactions
+	// uncommitted has the attempts that have not committed, or may not have.
+	uncommitted []check.Txn
+	mix         []workload
+	owner       tenure // the latest one of the lock
+	memory      memory
+	sums        sumChecks
+	report      Report
+	cut         Cut
+	stopping    bool // clients start no new transactions
 	// mortality is the share of commits that end with a crash of the client.
 	mortality float64
 	healed    bool
@@ -344,6 +346,7 @@ func (s *simulation) judge() error {
 		"transactions": check.Transactions(s.history),
 		"lists":        check.ExactlyOnce(s.history, lists),
 		"bank":         check.Bank(s.history, bank),
+		"attempts":     s.judgeAttempts(),
 	}
 	if !s.undecidable {
 		verdicts["registers"] = check.Registers(s.history)

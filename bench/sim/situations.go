@@ -59,7 +59,7 @@ func Situations(loss bool) (all []Situation) {
 		keyExpired, keyRenewed, keySeenGone, keyUsedLate, stepLogged, livedItsTime, watchedInTurn,
 		watchCommit, watchCompared, watchSameTime, watchExpired, watchResumed, watchTooOld, watchClock,
 		turnUsed, turnResent, turnHeld, turnDied, heldWrote, clientClosed, lockWaited, lockLost,
-		readOnlyOneRound, readOnlyValidated, readOnlyInSteps, scanOneRound, readByClient, readDeposed,
+		readOnlyOneRound, readOnlyValidated, readOnlyInSteps, scanOneRound, readByClient, readDeposed, attemptJudged,
 		sharedRead, sharedSkipped, mergedCommit, mergedAcross, mergedSum, mergedResent, mergedLeft, mergedAsked,
 		lastCommit, pipelinedCommit, withdrawnByClient, withdrawnVote, olderLevelRun,
 		loopShared, loopSplit, memberDetour, requestDetour, detourPassed,

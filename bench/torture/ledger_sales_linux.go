@@ -63,6 +63,7 @@ func (*violations) Damage() programs.Damage   { return programs.Cut }
 type unrecorded struct{}
 
 func (unrecorded) Options(bool) []client.Option            { return nil }
+func (unrecorded) Pipelined() client.Option                { return client.Pipelined() }
 func (unrecorded) Reset()                                  {}
 func (unrecorded) Op(...check.Op)                          {}
 func (unrecorded) Used(programs.Use)                       {}

@@ -34,6 +34,8 @@ const (
 type Record interface {
 	// Options returns further options for the transaction.
 	Options(readOnly bool) []client.Option
+	// Pipelined returns the option of that name. The attempts may then read any mix of values.
+	Pipelined() client.Option
 	// Reset begins another run. The one before had no effect.
 	Reset()
 	// Op adds operations to the history.

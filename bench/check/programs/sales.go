@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/anodekv/anode/bench/check"
-	"github.com/anodekv/anode/client"
 )
 
 // In a rush, many workers write one key and a few others at the same time. So its shard votes last,
@@ -69,7 +68,7 @@ func (w *Worker) Rush(ctx context.Context, kind int) {
 func (w *Worker) pipelined(ctx context.Context, do func(context.Context, Tx) error) {
 	w.Run(ctx, func(ctx context.Context, r Record) (err error) {
 		defer acceptGivingUp(&err)
-		return w.DB.Update(ctx, w.recording(r, do), append(r.Options(false), client.Pipelined())...)
+		return w.DB.Update(ctx, w.recording(r, do), append(r.Options(false), r.Pipelined())...)
 	})
 }
 

@@ -93,6 +93,9 @@ func (t Tx) scanWith(ctx context.Context, o client.ScanOptions, universe []strin
 	for pair, err := range t.Scan(ctx, o) {
 		if err != nil {
 			t.Record.Used(use)
+			for i, key := range use.Keys { // the function has seen these
+				t.Record.Op(check.Read(key, use.Values[i]))
+			}
 			return nil, err
 		}
 		if count == 0 {
