@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,10 +51,18 @@ func (s *scene) validations(g int) func() int {
 	}
 }
 
-// view is [scene.update] for a View.
-func (s *scene) view(fn function) error {
+// everyAttempt runs a function by Update or View, and keeps a failed expectation of any attempt. The
+// client would drop the panic of an attempt whose reads are outdated.
+func (s *scene) everyAttempt(run func(context.Context, function, ...client.Option) error, fn function) error {
+	var wrong any
 	s.runs = 0
-	return s.db.View(s.ctx, func(ctx context.Context, tx *client.Txn) error { s.runs++; return fn(ctx, tx) }, client.Attempts(8))
+	err := run(s.ctx, func(ctx context.Context, tx *client.Txn) error {
+		defer func() { wrong = cmp.Or(wrong, recover()) }()
+		s.runs++
+		return fn(ctx, tx)
+	}, client.Attempts(8))
+	expect(wrong == nil, wrong)
+	return err
 }
 
 // existence is a way to find out whether a key exists.
@@ -93,7 +102,7 @@ func neverHalf(exists existence) func(*scene) {
 		a := s.keyAt(0, "a")
 		for _, b := range []string{s.keyAt(0, "b"), s.keyAt(1, "b")} {
 			for _, value := range []string{"new", ""} {
-				err := s.view(func(ctx context.Context, tx *client.Txn) error {
+				err := s.everyAttempt(s.db.View, func(ctx context.Context, tx *client.Txn) error {
 					extra.Of(tx).SetMeter(endlessMemory{})
 					valuesOf(ctx, tx, "large0", "large1")
 					first, _ := byGet(ctx, tx, a)
@@ -151,7 +160,7 @@ var consistencyScenes = []namedScene{
 	{"a newer key costs one validation, which is the last", "validation-is-forgotten", func(s *scene) {
 		a, b := s.keyAt(0, "a"), s.keyAt(1, "b")
 		before := s.db.Stats().Operations
-		err := s.view(func(ctx context.Context, tx *client.Txn) error {
+		err := s.everyAttempt(s.db.View, func(ctx context.Context, tx *client.Txn) error {
 			valuesOf(ctx, tx, a)
 			s.together("new", b)
 			expect(valuesOf(ctx, tx, b) == "new")
@@ -167,7 +176,7 @@ var consistencyScenes = []namedScene{
 		s.on(1, func(g *fakeShard) {
 			g.watch = func(fr wire.Frame) { validated.CompareAndSwap(false, fr.Kind == wire.KindValidate) }
 		})
-		err := s.update(func(ctx context.Context, tx *client.Txn) error {
+		err := s.everyAttempt(s.db.Update, func(ctx context.Context, tx *client.Txn) error {
 			valuesOf(ctx, tx, a)
 			valuesOf(ctx, tx, b)
 			expect(validated.Load(), "its leader may be deposed")
@@ -178,7 +187,7 @@ var consistencyScenes = []namedScene{
 	{"the client's own write costs none", "", func(s *scene) {
 		a, b, validations := s.keyAt(0, "a"), s.keyAt(1, "b"), s.validations(0)
 		put(s.t, s.db, a, b)
-		expect(s.db.Put(s.ctx, b, nil) == nil && s.view(inSteps(a, b)) == nil && validations() == 0, validations())
+		expect(s.db.Put(s.ctx, b, nil) == nil && s.everyAttempt(s.db.View, inSteps(a, b)) == nil && validations() == 0, validations())
 	}},
 	{"a long function beside a quiet shard needs few", "quiet-shard-never-confirms", func(s *scene) {
 		busy, steps := s.keyAt(1, "b"), []string{}
@@ -188,7 +197,7 @@ var consistencyScenes = []namedScene{
 		s.together("old", steps...)
 		s.together("new", busy)
 		validations := s.validations(0)
-		expect(s.update(inSteps(append([]string{busy}, steps...)...)) == nil && validations() == 1, validations())
+		expect(s.everyAttempt(s.db.Update, inSteps(append([]string{busy}, steps...)...)) == nil && validations() == 1, validations())
 		validations = s.validations(0)
 		tx := s.db.Begin()
 		s.together("newer", busy)
@@ -196,7 +205,7 @@ var consistencyScenes = []namedScene{
 	}},
 	{"a prefetched page keeps its timestamps", "prefetched-page-untested", func(s *scene) {
 		a := s.keyAt(0, "a")
-		err := s.view(func(ctx context.Context, tx *client.Txn) error {
+		err := s.everyAttempt(s.db.View, func(ctx context.Context, tx *client.Txn) error {
 			b := s.prefetchAt(1, tx) + "b"
 			if s.runs == 1 {
 				s.together("new", a, b)
@@ -216,7 +225,7 @@ var consistencyScenes = []namedScene{
 			keys = append(keys, fmt.Sprintf("{t}%04d", i))
 		}
 		s.together("old", keys...)
-		err := s.view(func(ctx context.Context, tx *client.Txn) error {
+		err := s.everyAttempt(s.db.View, func(ctx context.Context, tx *client.Txn) error {
 			extra.Of(tx).SetMeter(endlessMemory{})
 			expect(inSteps(keys[:steps]...)(ctx, tx) == nil)
 			if s.runs == 1 {
@@ -235,7 +244,7 @@ var consistencyScenes = []namedScene{
 			keys = append(keys, fmt.Sprintf("{t}%04d", i))
 		}
 		s.together("old", keys...)
-		err := s.view(func(ctx context.Context, tx *client.Txn) error {
+		err := s.everyAttempt(s.db.View, func(ctx context.Context, tx *client.Txn) error {
 			extra.Of(tx).SetMeter(endlessMemory{})
 			expect(inSteps(keys[:1024]...)(ctx, tx) == nil)
 			if s.runs == 1 {
@@ -255,7 +264,7 @@ var consistencyScenes = []namedScene{
 				if reverse {
 					slices.Reverse(all)
 				}
-				err := s.update(func(ctx context.Context, tx *client.Txn) error {
+				err := s.everyAttempt(s.db.Update, func(ctx context.Context, tx *client.Txn) error {
 					got := s.valuesAlong(ctx, tx, reverse, func() {
 						s.together("N", "other", all[changed])
 						valuesOf(ctx, tx, "other")
@@ -270,7 +279,7 @@ var consistencyScenes = []namedScene{
 	{"a guess is not validated", "guess-is-validated", func(s *scene) {
 		a, b := s.keyAt(0, "a"), s.keyAt(1, "b")
 		s.together("old", "guessed")
-		err := s.update(func(ctx context.Context, tx *client.Txn) error {
+		err := s.everyAttempt(s.db.Update, func(ctx context.Context, tx *client.Txn) error {
 			valuesOf(ctx, tx, a)
 			extra.Of(tx).Assume("guessed", []byte("old"))
 			s.together("new", b)
@@ -281,25 +290,24 @@ var consistencyScenes = []namedScene{
 	}},
 	{"the test goes on after a locked snapshot", "locked-snapshot-has-no-window interim-trusts-past-positions", func(s *scene) {
 		other := s.keyAt(int(s.db.ShardOf("{t}")+1)%3, "b")
-		err := s.view(func(ctx context.Context, tx *client.Txn) error {
+		err := s.everyAttempt(s.db.View, func(ctx context.Context, tx *client.Txn) error {
 			if s.runs == 3 {
 				s.together("new", "{t}/b", other)
 			}
 			if keysOf(ctx, tx, "{t}/"); s.runs < 3 {
-				s.set(ctx, "{t}/a")
-				valuesOf(ctx, tx, "{t}z")
-				return nil
+				s.together("new", "{t}/a", "{t}z")
+				return errorOf(tx.Get(ctx, "{t}z"))
 			}
 			_, err := tx.Get(ctx, other)
-			expect(errors.Is(err, client.ErrConflict) == (s.runs == 3), s.runs, err)
+			expect(extra.Of(tx).AtLockedSnapshot() && errors.Is(err, client.ErrConflict) == (s.runs == 3), s.runs, err)
 			return err
 		})
-		expect(err == nil, err)
+		expect(err == nil && s.runs == 4, err, s.runs)
 	}},
 	{"a stopped Update gets a turn", "stopped-update-is-a-reader", func(s *scene) {
 		a, b := s.keyAt(0, "a"), s.keyAt(1, "b")
 		turns := s.requests(0, turn.ForAttempt)
-		err := s.update(func(ctx context.Context, tx *client.Txn) error {
+		err := s.everyAttempt(s.db.Update, func(ctx context.Context, tx *client.Txn) error {
 			if valuesOf(ctx, tx, a); s.runs < 3 {
 				s.together("new", a, b)
 			}
@@ -313,7 +321,7 @@ var consistencyScenes = []namedScene{
 	{"the turn after a stopped scan has only its page", "stopped-scan-takes-its-range", func(s *scene) {
 		s.together("o", rows(0, 60)...)
 		turns := s.requests(1, turn.ForAttempt)
-		err := s.update(func(ctx context.Context, tx *client.Txn) error {
+		err := s.everyAttempt(s.db.Update, func(ctx context.Context, tx *client.Txn) error {
 			if valuesOf(ctx, tx, rows(100, 120)...); s.runs == 1 {
 				s.together("N", row(0), row(100))
 			}
@@ -366,7 +374,7 @@ var consistencyScenes = []namedScene{
 			s.together("o", c)
 			tx := s.db.Begin()
 			expect(inSteps(keys...)(s.ctx, tx) == nil)
-			s.together("N", a)
+			expect(s.open().Put(s.ctx, a, nil) == nil) // the rival's commits follow the times that it has seen
 			s.together("N", d)
 			_, err := tx.GetAll(s.ctx, d)
 			expect(err == nil, keys, err)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/internal/testutil/mutant"
 	"github.com/anodekv/anode/internal/wait"
 	"github.com/anodekv/anode/internal/wire"
@@ -106,13 +107,13 @@ var scenes = []struct {
 }{
 	{"a long reader ends in its second run", "reader-never-holds", func(s *scene) {
 		fillKeys(s.t, s.db, "k", 1000)
-		n := 0
+		n, held := 0, false
 		err := s.update(func(ctx context.Context, tx *client.Txn) error {
-			n = keysOf(ctx, tx, "k")
+			n, held = keysOf(ctx, tx, "k"), extra.Of(tx).AtLockedSnapshot()
 			s.set(ctx, fmt.Sprint("k", s.runs))
 			return nil
 		})
-		expect(err == nil && s.runs == 2 && n == 1001, err, s.runs, n)
+		expect(err == nil && s.runs == 2 && n == 1001 && held, err, s.runs, n, held)
 	}},
 	{"a reader ends although it reads other keys in each run", "hold-never-widens", func(s *scene) {
 		err := s.update(func(ctx context.Context, tx *client.Txn) error {

@@ -264,9 +264,6 @@ func (req *request) takeValues(now wire.Time, c *Coordinator, from Target, r *tx
 	}
 	req.read.Reserved = r.Granted
 	c.ticks.learn(req, confirmed, age{r.Applied, r.Changed, r.Written, r.Clock})
-	if len(req.read.Values) == 1 { // the answer of a kernel has no timestamps
-		c.ticks.narrowToValue(&req.read.Window, req.shard, &req.read.Values[0])
-	}
 	c.answered(now, req, from, ResultValues)
 }
 

@@ -59,21 +59,16 @@ func (t *ticks) narrow(w *fastpath.Window, shard *shard, changed wire.Op) (clock
 	return clock
 }
 
-// WindowOf is [ReadResult.Window] for one value of a read at one shard. It does not depend on the
-// other values, which may be newer, and belong to other callers.
+// WindowOf is [ReadResult.Window] for one value of a shared read at a shard. If its key exists,
+// that does not depend on the other values, which may be newer: no version is later than the clock
+// that its shard had afterwards.
 func (c *Coordinator) WindowOf(done *Completion, shard wire.ShardID, value int) fastpath.Window {
-	w := done.Window
-	c.ticks.narrowToValue(&w, c.shard(shard), &done.Values[value])
-	return w
-}
-
-// narrowToValue is narrow for a key that exists. No version is later than the clock that its shard
-// had afterwards. That does not hold for the delete of an absent key, which may lie elsewhere.
-func (t *ticks) narrowToValue(w *fastpath.Window, shard *shard, v *txn.Value) {
+	w, v := done.Window, &done.Values[value]
 	if !v.Found {
-		return
+		return w
 	}
-	if clock := t.narrow(w, shard, v.At.Op); clock != 0 {
+	if clock := c.ticks.narrow(&w, c.shard(shard), v.At.Op); clock != 0 {
 		w.Written = min(w.Written, clock)
 	}
+	return w
 }

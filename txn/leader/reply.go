@@ -40,7 +40,7 @@ func (l *Leader) answer(to sender, r *request, result *participant.Result) {
 			ID: id, Status: result.Status, Time: result.Time, Key: result.Key, Early: l.wantsProposals(), Level: l.state.Level(),
 			Failure: result.Failure, Sums: result.Sums, Denial: []byte(result.Denial),
 		}
-		if m.Status == txn.StatusCommitted {
+		if m.Status == txn.StatusCommitted && l.role == leading { // a rollback may remove versions
 			m.Applied = l.state.Applied()
 		}
 		if m.Early {
