@@ -51,8 +51,8 @@ func (s *scene) validations(g int) func() int {
 	}
 }
 
-// everyAttempt runs a function by Update or View, and keeps a failed expectation of any attempt. The
-// client would drop the panic of an attempt whose reads are outdated.
+// everyAttempt runs a function by Update or View, and keeps a failed expectation of any attempt.
+// The client would drop the panic of an attempt whose reads are outdated.
 func (s *scene) everyAttempt(run func(context.Context, function, ...client.Option) error, fn function) error {
 	var wrong any
 	s.runs = 0

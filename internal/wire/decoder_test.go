@@ -58,6 +58,14 @@ func withoutEmptyTail(body any) []byte {
 	b, v := wire.AppendValue(nil, body), reflect.ValueOf(body).Elem()
 	for last := v.NumField() - 1; last >= 0; last-- {
 		switch name, f := v.Type().Field(last).Name, v.Field(last); {
+		case slices.Contains([]string{
+			"ValidateRequest.Interim", "ValidateRequest.After", "ValidateRequest.Until", "ValidateReply.Clock", "TxnReply.Applied",
+			"ReadReply.Written", "ReadReply.Clock", "ScanReply.Written", "ScanReply.Clock",
+		}, v.Type().Name()+"."+name):
+			if !f.IsZero() {
+				return b
+			}
+			b = b[:len(b)-1]
 		case slices.Contains([]string{"Credential", "Ownership", "Purpose", "Turn", "Unfinished", "Granted", "Blocked", "Bytes", "Asks", "Saves", "Small", "Uncommitted", "Last", "Restore", "KeysOnly"}, name) && f.IsZero(),
 			name == "Cache" && f.Kind() == reflect.Uint8 && f.IsZero(),
 			name == "Awaited" && f.IsZero() && v.Type().Name() == "Prepare",
