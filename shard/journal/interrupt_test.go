@@ -66,3 +66,23 @@ func interruptLoads(t *testing.T) string {
 		applied[*state] = true
 	}
 }
+
+func TestCloseWritesTheLastRecord(t *testing.T) {
+	if wrong := closeRightAfterAppends(t); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
+// closeRightAfterAppends closes a journal while its writer may have just found nothing to write.
+func closeRightAfterAppends(t *testing.T) string {
+	h := newHost(t, true, func(c *Config) { c.Streamed = true })
+	h.enter(0, 0, 0, paxos.Empty)
+	for range 20 {
+		h.extend(1, 100)
+		if err := h.Close(); err != nil {
+			return err.Error()
+		}
+		h.restart(len(h.log))
+	}
+	return ""
+}

@@ -100,6 +100,7 @@ func TestMutantsOfTheArchive(t *testing.T) {
 
 func TestMutantOfInterruptions(t *testing.T) {
 	mutant.Catch(t, "replay-uninterrupted", "interrupted loads", func() string { return interruptLoads(t) })
+	mutant.Catch(t, "close-trusts-old-end", "closes after appends", func() string { return closeRightAfterAppends(t) })
 }
 
 func TestMutantOfTrims(t *testing.T) {

@@ -255,8 +255,8 @@ func (w *writer) await() bool {
 		select {
 		case <-w.killed:
 			return false
-		case <-w.closing:
-			return end != synced
+		case <-w.closing: // the last records may have come after end was read
+			return w.ring.end.Load() != synced
 		default:
 		}
 		if end == synced {
