@@ -9,10 +9,13 @@ import (
 // attemptJudged is a situation.
 const attemptJudged = "attempt with several reads that did not commit"
 
+// unobservedOneIn is the share of the seeds whose attempts skip the test of their reads.
+const unobservedOneIn = 8
+
 // keepReads keeps the present attempt for judgeAttempts, unless it has no claim to consistent
 // reads. The history judges those that commit.
 func (r *record) keepReads() {
-	if r.pipelined || r.s.memory.void || len(r.txn.Ops) == 0 {
+	if r.pipelined || r.s.unobserved || r.s.memory.void || len(r.txn.Ops) == 0 {
 		return
 	}
 	t := r.txn

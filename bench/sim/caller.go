@@ -39,6 +39,7 @@ func (p *program) newCaller(id int) *caller {
 	c.Worker = programs.Worker{
 		Client: id, Rand: rand.New(rand.NewPCG(p.s.w.rand.Uint64(), 0)), Keys: p.s.plan().keys(), Recorder: recorder{c},
 		MaxLate: maxLate, Queries: 0.7, QueryTimeout: time.Second, Padding: p.s.padding, Attempts: maxRuns, Dawdle: c.awaitMove,
+		Unobserved: func() bool { return p.s.unobserved },
 	}
 	p.callers = append(p.callers, c)
 	return c

@@ -72,6 +72,8 @@ type simulation struct {
 	attempts map[int]*attempt
 	// uncommitted has the attempts that have not committed, or may not have.
 	uncommitted []check.Txn
+	// unobserved is [programs.Worker].Unobserved.
+	unobserved bool
 	mix         []workload
 	owner       tenure // the latest one of the lock
 	memory      memory
@@ -172,6 +174,7 @@ func newPlanned(seed int64, swarm bool, cut Cut, change func(*Plan)) *simulation
 	s.attempts = map[int]*attempt{}
 	s.drawMix()
 	s.drawVersions(seed)
+	s.unobserved = seed >= firstVersionsSeed && seed%unobservedOneIn == 0
 	s.drawRushes(seed)
 	s.sums.tickets = map[int64]bool{}
 	s.stranger = newStranger(s, seed)

@@ -22,12 +22,25 @@ import (
 //     between two pages, and differ only at its new owner.
 func TestMutantsOfTheSDK(t *testing.T) {
 	catch(t, "held-write-unvalidated moment-at-any-shard keys-show-any-moment pages-show-any-moment "+
-		"unvalidated-error-escapes outdated-panic-escapes", wandering.run)
-	catch(t, "second-page-is-consistent scan-forgets-reads update-ends-with-scan", paging.run)
-	catch(t, "moved-scan-commits", moving.run)
+		"unvalidated-error-escapes outdated-panic-escapes", unobserved(wandering).run)
+	catch(t, "reads-untested pages-untested", wandering.run)
+	catch(t, "second-page-is-consistent scan-forgets-reads update-ends-with-scan", unobserved(paging).run)
+	catch(t, "moved-scan-commits", unobserved(moving).run)
 	catch(t, "snapshot-skips-source", recalling.run)
 	catch(t, "guard-trusts-context doubt-unnoticed", locking.run)
 	catch(t, "follow-keeps-versions", followThenOverwrite)
+}
+
+// unobserved leaves the reads to the last validation. Interim ones would hide its mistakes.
+func unobserved(f focus) focus {
+	adapt := f.adapt
+	f.adapt = func(s *simulation) {
+		s.unobserved = true
+		if adapt != nil {
+			adapt(s)
+		}
+	}
+	return f
 }
 
 func fill(s *simulation) { s.clients[1].do(s.clients[1].fillSet, s.clients[1].rest) }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/anodekv/anode/bench/check"
 	"github.com/anodekv/anode/client"
+	"github.com/anodekv/anode/client/extra"
 )
 
 // Tx is a transaction of the SDK whose operations are recorded.
@@ -34,6 +35,9 @@ func (w *Worker) View(ctx context.Context, do func(context.Context, Tx) error) b
 func (w *Worker) recording(r Record, do func(context.Context, Tx) error) func(context.Context, *client.Txn) error {
 	return func(ctx context.Context, t *client.Txn) error {
 		r.Reset()
+		if w.Unobserved != nil && w.Unobserved() {
+			extra.Of(t).SetUnobserved()
+		}
 		if err := do(ctx, Tx{t, r, w}); err != nil {
 			return err
 		}

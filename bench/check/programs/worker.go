@@ -36,6 +36,9 @@ type Worker struct {
 	Padding func() int
 	// Dawdle, if it is set, may prolong a pause of a wandering function.
 	Dawdle func(context.Context)
+	// Unobserved, if it is set, says whether attempts skip the test of their reads, as those of the
+	// Redis server do. Only their last validation then stands between them and a wrong result.
+	Unobserved func() bool
 	// Generation selects the lists. Every read returns a whole list, so lists must stay short.
 	Generation int
 	// OnlyUpdates means that it writes only with Update, so that [Record.Seal] can add writes.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/anodekv/anode/client"
 	"github.com/anodekv/anode/client/anodetest"
+	"github.com/anodekv/anode/client/extra"
 	"github.com/anodekv/anode/redis/internal/encoding"
 	"github.com/anodekv/anode/redis/internal/resp"
 )
@@ -61,6 +62,7 @@ func split(line string) (args [][]byte) {
 func (h *harness) run(lines ...string) (replies []string) {
 	h.t.Helper()
 	h.must(h.db.Update(h.t.Context(), func(_ context.Context, tx *client.Txn) error {
+		extra.Of(tx).SetUnobserved() // as in a server
 		replies = nil
 		for _, line := range lines {
 			replies = append(replies, h.in(tx, line))
