@@ -19,7 +19,6 @@ var mistakes = []string{
 	"deleted-unvalidated",
 	"range-unvalidated",
 	"timestamps-order",
-	"changes-unvalidated",
 	"scan-ignores-prepared",
 	"past-ignores-prepared",
 	"claim-first",

@@ -25,6 +25,7 @@ func TestMutantsOfTheSDK(t *testing.T) {
 		"unvalidated-error-escapes outdated-panic-escapes", unobserved(wandering).run)
 	catch(t, "reads-untested pages-untested", wandering.run)
 	catch(t, "second-page-is-consistent scan-forgets-reads update-ends-with-scan", unobserved(paging).run)
+	catch(t, "changes-unvalidated", unobserved(focus{shards: 3, workloads: "bank lists", faults: "clock jump"}).run)
 	catch(t, "moved-scan-commits", unobserved(moving).run)
 	catch(t, "snapshot-skips-source", recalling.run)
 	catch(t, "guard-trusts-context doubt-unnoticed", locking.run)
