@@ -271,15 +271,16 @@ var storiesOfServices = []story{
 			_ = s.db.Update(s.ctx, func(ctx context.Context, tx *client.Txn) error {
 				runs++
 				_, err := tx.Get(ctx, l.place.key()) // so its turn has the key
+				err = errors.Join(err, scan(ctx, tx), tx.Put(ctx, "result", nil))
 				switch runs {
 				case 1:
 					env.Sleep(ctx, env.System{}, 100*time.Millisecond)
-					err = s.db.Update(ctx, l.place.renew)
+					err = errors.Join(err, s.db.Update(ctx, l.place.renew))
 					before = time.Now()
 				case 2:
 					renewed = renewsAtOnce(s.ctx, l.place.urgent, l.place, before)
 				}
-				return errors.Join(err, scan(ctx, tx), tx.Put(ctx, "result", nil))
+				return err
 			})
 			return renewed
 		})
