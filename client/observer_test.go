@@ -63,6 +63,10 @@ func TestObserverSeesEveryOperation(t *testing.T) {
 	db, w := openWatched(f)
 	ctx := within(t, time.Minute)
 	a, b := f.keyAt(0, "a"), f.keyAt(1, "b")
+	// outpace lets another client write a later than anything at the shard of b. Its first write
+	// waits until that shard has applied all that concerns b.
+	other := f.open()
+	outpace := func() error { return errors.Join(other.Put(ctx, b, nil), other.Put(ctx, a, nil)) }
 	transfer := func(ctx context.Context, tx *client.Txn) error {
 		_, err := tx.GetAll(ctx, a, b)
 		return errors.Join(err, tx.Put(ctx, a, nil))
@@ -78,9 +82,12 @@ func TestObserverSeesEveryOperation(t *testing.T) {
 		{"delete", func() error { return db.Delete(ctx, a) }, []string{"delete"}},
 		{"cas", func() error { _, err := db.CompareAndSwap(ctx, a, nil, []byte("1")); return err },
 			[]string{"cas"}},
-		{"update", func() error { return db.Update(ctx, transfer) },
+		{"update", func() error { return errors.Join(outpace(), db.Update(ctx, transfer)) },
 			[]string{"update", "update/get", "update/validate", "update/commit"}},
 		{"view", func() error {
+			if err := outpace(); err != nil {
+				return err
+			}
 			return db.View(ctx, func(ctx context.Context, tx *client.Txn) error {
 				_, err := tx.GetAll(ctx, a, b)
 				return err
