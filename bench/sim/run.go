@@ -74,13 +74,13 @@ type simulation struct {
 	uncommitted []check.Txn
 	// unobserved is [programs.Worker].Unobserved.
 	unobserved bool
-	mix         []workload
-	owner       tenure // the latest one of the lock
-	memory      memory
-	sums        sumChecks
-	report      Report
-	cut         Cut
-	stopping    bool // clients start no new transactions
+	mix        []workload
+	owner      tenure // the latest one of the lock
+	memory     memory
+	sums       sumChecks
+	report     Report
+	cut        Cut
+	stopping   bool // clients start no new transactions
 	// mortality is the share of commits that end with a crash of the client.
 	mortality float64
 	healed    bool
