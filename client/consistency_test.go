@@ -145,7 +145,8 @@ var consistencyScenes = []namedScene{
 			func(tx *client.Txn) error { return errors.Join(tx.Put(s.ctx, "never", nil), tx.Commit(s.ctx)) },
 		} {
 			err := s.update(func(ctx context.Context, tx *client.Txn) error {
-				if valuesOf(ctx, tx, a); s.runs > 1 {
+				valuesOf(ctx, tx, a)
+				if s.runs > 1 {
 					return nil
 				}
 				s.together("new", a, b)
@@ -294,7 +295,8 @@ var consistencyScenes = []namedScene{
 			if s.runs == 3 {
 				s.together("new", "{t}/b", other)
 			}
-			if keysOf(ctx, tx, "{t}/"); s.runs < 3 {
+			keysOf(ctx, tx, "{t}/")
+			if s.runs < 3 {
 				s.together("new", "{t}/a", "{t}z")
 				return errorOf(tx.Get(ctx, "{t}z"))
 			}
@@ -308,7 +310,8 @@ var consistencyScenes = []namedScene{
 		a, b := s.keyAt(0, "a"), s.keyAt(1, "b")
 		turns := s.requests(0, turn.ForAttempt)
 		err := s.everyAttempt(s.db.Update, func(ctx context.Context, tx *client.Txn) error {
-			if valuesOf(ctx, tx, a); s.runs < 3 {
+			valuesOf(ctx, tx, a)
+			if s.runs < 3 {
 				s.together("new", a, b)
 			}
 			if _, err := tx.Get(ctx, b); err != nil {
@@ -322,7 +325,8 @@ var consistencyScenes = []namedScene{
 		s.together("o", rows(0, 60)...)
 		turns := s.requests(1, turn.ForAttempt)
 		err := s.everyAttempt(s.db.Update, func(ctx context.Context, tx *client.Txn) error {
-			if valuesOf(ctx, tx, rows(100, 120)...); s.runs == 1 {
+			valuesOf(ctx, tx, rows(100, 120)...)
+			if s.runs == 1 {
 				s.together("N", row(0), row(100))
 			}
 			_, err := tx.Count(ctx, client.ScanOptions{Prefix: "row/", Limit: 5})

@@ -240,7 +240,7 @@ type ReadReply struct {
 	// key that is absent or only announced.
 	Versions []int64
 	// The values were true from the commit timestamp Written to the shard's Clock, even if the
-	// leader was deposed. Both are 0 for reads of the past, and from nodes of older releases.
+	// leader was deposed. Both are 0 for reads of the past, and from a node that is not upgraded.
 	Written, Clock Timestamp
 }
 
